@@ -1,5 +1,7 @@
 import { expect, test } from 'vitest';
 import type { BatchInput, Runs } from '../runs/index.ts';
+import { outputText } from '../workflows/index.ts';
+import { judgeBatches } from './judge-batches.ts';
 import { scoreBatches } from './score-batches.ts';
 
 const done = (
@@ -17,15 +19,24 @@ const done = (
   ...more,
 });
 
-function score(batches: readonly (readonly BatchInput[])[], init = {}) {
+type Batches = readonly (readonly BatchInput[])[];
+
+/** A batch's id is its position. Starting one returns its inputs. */
+function openRuns(batches: Batches): Runs {
   const runs = {
     async show(id: string) {
       const waiting = batches[Number(id)]!.filter(({ state }) => state === 'waiting').length;
       return { id, batch: { counts: { waiting, running: 0 } } };
     },
     results: (id: string) => batches[Number(id)],
+    findSkill: async () => ({ schemas: { input: { properties: { output: {} } } } }),
+    startBatch: async (_skill: unknown, inputs: unknown) => inputs,
   };
-  return scoreBatches(runs as unknown as Runs, Object.keys(batches), { expect: 'gold', ...init });
+  return runs as unknown as Runs;
+}
+
+function score(batches: Batches, init = {}) {
+  return scoreBatches(openRuns(batches), Object.keys(batches), { expect: 'gold', ...init });
 }
 
 test.each([
@@ -54,6 +65,38 @@ test('a label is not found inside a sentence or another label', async () => {
     labels: ['not spam', 'spam'],
     rows: [{ input: 2 }, { input: 3 }],
   });
+});
+
+test('spaces and capitals make no second label', async () => {
+  const answers = ['billing', 'Billing ', ' billing', 'account', 'Account '];
+  const batch = answers.map((answer, at) => done(at, answer, answer.trim().toLowerCase()));
+
+  expect(await score([batch])).toMatchObject({ labels: ['account', 'billing'], batches: [{ accuracy: 1 }] });
+});
+
+test.each([
+  [['account', 'billing', 'Billing ', 'hardware'], { answer: 'billing', accuracy: 0.5 }],
+  [[0, 1, 1, 1], { answer: '1', accuracy: 0.75 }],
+  [[['a', 'b', 'B'], 'b', 'c', 'd'], { answer: 'b', accuracy: 0.5 }],
+  [['a', 'b'], undefined],
+])('the answers %j have the baseline %j', async (answers, baseline) => {
+  const batch = answers.map((answer, at) => done(at, answer, 'billing'));
+
+  expect((await score([batch])).baseline).toEqual(baseline);
+});
+
+test.each([
+  [{ team: 'account' }, 'account', {}, 'account'],
+  [{ team: 'account' }, '', { expect: undefined }, 'account'],
+  [{ gold: 'account', reason: 'A login' }, 'account', {}, 'account'],
+  [{ team: 'account', reason: 'A login' }, 'account', { field: 'team' }, 'account'],
+  [{ team: 'account', score: 1 }, '', { expect: undefined }, { team: 'account', score: 1 }],
+  [{ team: 'account' }, { team: 'billing' }, {}, { team: 'account' }],
+])('of the output %j, with the answer %j and %j, a judge gets %j', async (output, gold, init, answer) => {
+  const runs = openRuns([[done('q', gold, output)]]);
+  const inputs = await judgeBatches(runs, ['0'], 'judge', { expect: 'gold', ...init });
+
+  expect(inputs).toEqual([{ output: outputText(answer) }]);
 });
 
 test('samples are one case, a failure is wrong, and a row without an answer is left out', async () => {

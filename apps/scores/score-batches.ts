@@ -9,7 +9,7 @@ import { convertCell, isRecord } from '../datasets/index.ts';
 import type { BatchInput, RunShown, Runs } from '../runs/index.ts';
 import { outputText } from '../workflows/index.ts';
 import { compareScores } from './compare-scores.ts';
-import { findLabels, isRight } from './score-reply.ts';
+import { findBaseline, findLabels, isRight } from './score-reply.ts';
 
 export interface ScoreBatchesInit {
   /** The kept column with the right answers. */
@@ -27,6 +27,8 @@ type Sample = ReturnType<typeof toSample>;
 
 const verdictLabels = ['wrong', 'right'];
 
+const listTexts = (expected: unknown) => [expected].flat().map(outputText);
+
 function refuse(what: string): never {
   throw new AmpError('AMP-1502', what);
 }
@@ -41,7 +43,9 @@ export async function scoreBatches(runs: Runs, batches: readonly string[], init:
   const read = await Promise.all(batches.map((batch) => readSamples(runs, batch, init)));
   const verdicts = init.verdicts === undefined ? undefined : await readVerdicts(runs, init.verdicts);
   const answers = new Map(read.flatMap(({ samples }) => samples.map(({ key, expected }) => [key, expected])));
-  const labels = verdicts ? undefined : findLabels([...answers.values()].flat().map(outputText));
+  const answerTexts = [...answers.values()].map(listTexts);
+  const labels = verdicts ? undefined : findLabels(answerTexts.flat());
+  const baseline = init.expect === undefined ? undefined : findBaseline(answerTexts);
 
   function score(sample: Sample): number {
     const { input, output, expected } = sample;
@@ -51,10 +55,7 @@ export async function scoreBatches(runs: Runs, batches: readonly string[], init:
     }
     if (typeof output === 'string') {
       return Number(
-        isRight(
-          { ask: outputText(input), answers: [expected].flat().map(outputText), options: labels },
-          output,
-        ),
+        isRight({ ask: outputText(input), answers: listTexts(expected), options: labels }, output),
       );
     }
     const type = Array.isArray(output) ? 'array' : typeof output;
@@ -80,7 +81,7 @@ export async function scoreBatches(runs: Runs, batches: readonly string[], init:
     );
     return { number, input, expected, results };
   });
-  return { batches: read.map(({ facts }, at) => ({ ...facts, ...accuracies[at]! })), labels, rows };
+  return { batches: read.map(({ facts }, at) => ({ ...facts, ...accuracies[at]! })), labels, baseline, rows };
 }
 
 /** Leaves out the inputs whose answer is empty. */
@@ -95,7 +96,7 @@ export async function readSamples(runs: Runs, batch: string, init: ScoreBatchesI
 
   const samples = results
     .map((result) => toSample(result, init))
-    .filter(({ expected }) => init.expect === undefined || outputText(expected) !== '');
+    .filter(({ expected }) => init.expect === undefined || outputText(expected).trim() !== '');
   if (samples.length === 0) refuse(`The column "${init.expect}" of ${name} is empty.`);
 
   const times = results.flatMap(({ ms }) => ms ?? []);
@@ -104,6 +105,7 @@ export async function readSamples(runs: Runs, batch: string, init: ScoreBatchesI
     name,
     failedCount: samples.filter(({ output }) => output === undefined).length,
     skippedCount: results.length - samples.length,
+    reusedCount: results.filter(({ reused }) => reused !== undefined).length,
     medianMs: times.length === 0 ? 0 : medianOf(times),
     // A reused result has had its price too.
     bill: results.map(({ reused, bill }) => reused?.bill ?? bill).reduce(addBills, undefined),
@@ -122,30 +124,35 @@ function toSample(
   { number, input, key, kept = {}, state, output, error }: BatchInput,
   init: ScoreBatchesInit,
 ) {
-  const { expect, field, by, verdicts } = init;
+  const { expect, by } = init;
   const expected = expect === undefined ? null : kept[expect];
-  const isWhole =
-    field === undefined && (verdicts !== undefined || isRecord(convertCell(expected, ['object'])));
   return {
     number,
     input,
     expected,
     key: toCanonicalJson(by === undefined ? [input, key ?? null] : kept[by]),
-    output: state === 'done' ? pickField(output, isWhole ? null : field, expect) : undefined,
+    output: state === 'done' ? readAnswer(output, expected, init) : undefined,
     error,
   };
 }
 
-/** With `null`, the output stays whole. */
-function pickField(output: unknown, field?: string | null, usual = 'score'): unknown {
-  if (field === null || !isRecord(output)) return output;
+/** The part of an output that is scored, with a judge or without. Only a judge can score several fields against a text. */
+function readAnswer(output: unknown, expected: unknown, { expect, field, verdicts }: ScoreBatchesInit) {
+  if (!isRecord(output)) return output;
+  if (field === undefined && isRecord(convertCell(expected, ['object']))) return output;
 
-  const names = Object.keys(output);
-  const name = field ?? (names.length === 1 ? names[0]! : usual);
-  if (names.includes(name)) return output[name];
+  const name = field ?? chooseField(output, expect);
+  if (name !== undefined && Object.hasOwn(output, name)) return output[name];
+  if (field === undefined && verdicts !== undefined) return output;
   return refuse(
-    `An output has ${names.join(', ')}, but no "${name}". Name the field to score with --field. A judge's is "score".`,
+    `An output has ${Object.keys(output).join(', ')}, but no "${name}". Name the field to score with --field.`,
   );
+}
+
+/** The only field of an output, or else the usual one. */
+function chooseField(output: object, usual: string | undefined): string | undefined {
+  const names = Object.keys(output);
+  return names.length === 1 ? names[0] : usual;
 }
 
 /** Equal results get one verdict, whichever batch has them. */
@@ -157,14 +164,14 @@ async function readVerdicts(runs: Runs, batch: string): Promise<ReadonlyMap<unkn
   return new Map(
     results.map(({ number, kept, state, output, error }) => {
       if (state !== 'done') refuse(`The judge has failed (${error}). Retry ${id}.`);
-      const verdict = pickField(output);
+      const verdict = isRecord(output) ? output[chooseField(output, 'score')!] : output;
       const label = readFinalAnswer({ text: '', options: verdictLabels }, outputText(verdict))?.value ?? '';
       const score = ['boolean', 'number'].includes(typeof verdict)
         ? Number(verdict)
         : verdictLabels.indexOf(label);
       if (score >= 0 && score <= 1) return [kept?.result, score];
       return refuse(
-        `Output ${number} of ${id} is no verdict. A judge returns a boolean, a number from 0 to 1, or a text whose last line is "right" or "wrong".`,
+        `Output ${number} of ${id} is no verdict. A judge returns an object whose "score" is a boolean or a number from 0 to 1, or a text whose last line is "right" or "wrong".`,
       );
     }),
   );

@@ -16,7 +16,7 @@ export function scoreReply(
   function isAnswer(answer: string): boolean {
     // Of a worked solution, only the number at its end counts.
     const result = answer.includes('\n') ? readFinalAnswer({ text: '' }, answer)?.number?.key : undefined;
-    return reply === answer || hasAnswer({ text: ask, options }, reply, result ?? answer);
+    return reply === answer || hasAnswer({ text: ask, options }, reply, result ?? answer.trim());
   }
 
   const checks = [
@@ -31,9 +31,22 @@ export const isRight = (evalCase: Checks, reply: string) => scoreReply(evalCase,
 
 /** Answers are labels if they are words, and most of them repeat. A reply must then end with one, so "not spam" is no "spam". */
 export function findLabels(answers: readonly string[]): readonly string[] | undefined {
-  const groups = [...Map.groupBy(answers, (answer) => answer.toLowerCase()).values()];
+  const groups = groupSpellings(answers);
   const singleCount = groups.filter(({ length }) => length === 1).length;
-  const areWords = answers.every((answer) => /\p{L}/u.test(answer) && !answer.includes('\n'));
+  const areWords = groups.every(([answer]) => /\p{L}/u.test(answer!) && !answer!.includes('\n'));
   const areLabels = areWords && groups.length <= labelsMax && 2 * singleCount < answers.length;
   return areLabels ? groups.map(([first]) => first!).sort() : undefined;
+}
+
+/** The accuracy of always giving the most common answer, if one repeats. Each case has a list of right answers. */
+export function findBaseline(cases: readonly (readonly string[])[]) {
+  const distinct = cases.flatMap((answers) => groupSpellings(answers).map(([first]) => first!));
+  const [common = []] = groupSpellings(distinct).sort((a, b) => b.length - a.length);
+  return common.length > 1 ? { answer: common[0]!, accuracy: common.length / cases.length } : undefined;
+}
+
+/** Groups the answers that differ only in capitals, or in the spaces around them. */
+function groupSpellings(answers: readonly string[]): string[][] {
+  const trimmed = answers.map((answer) => answer.trim());
+  return [...Map.groupBy(trimmed, (answer) => answer.toLowerCase()).values()];
 }

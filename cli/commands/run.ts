@@ -43,6 +43,10 @@ export function addRunCommand(program: Command): void {
     .option('--field <name>', 'the field of the output to score (default: that of --expect, or the only one)')
     .option('--by <column>', 'the kept column that identifies a case (default: equal inputs are one case)')
     .option('--min <share>', 'exit with 99 if the accuracy of the last batch is lower, such as 0.8')
+    .option(
+      '--no-worse',
+      'exit with 99 if the interval of the difference between the last batch and the first is below zero',
+    )
     .addOption(
       new Option('--judge <skill>', 'let this skill score each result, in a new batch').conflicts('input'),
     )

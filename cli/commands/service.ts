@@ -137,7 +137,7 @@ export function addServiceCommands(program: Command): void {
     .action(async (target, flags) => (await import('../service/add.ts')).add(target, flags));
   addPart.option(
     '--force',
-    'accept names of people and groups that the mesh does not know yet, an exclusion that matches no file yet, and a folder that resembles a missing private one',
+    'accept names of people and groups that the mesh does not know yet, an exclusion that matches no file yet, a folder that resembles a missing private one, and a model whose size differs from that of its pool',
   );
   addPart.option(
     '--daily <count>',

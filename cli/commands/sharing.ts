@@ -19,12 +19,13 @@ import {
   readToolShare,
   type ShareFlags,
 } from '../flags/share-flags.ts';
+import { checkPools, describeMixedPools, describeModelSize } from '../service/check-pool.ts';
 import { suggestProvider } from '../service/hosted-providers.ts';
 import { exitCodes } from '../terminal/exit.ts';
 import { json, note, print, table } from '../terminal/screen.ts';
 import { addCallCommand } from './call.ts';
 
-type ForegroundFlags = NodeChoice & ShareFlags & { readonly name?: string };
+type ForegroundFlags = NodeChoice & ShareFlags & { readonly name?: string; readonly force?: boolean };
 
 export function addSharingCommands(program: Command): void {
   const models = program
@@ -39,7 +40,7 @@ export function addSharingCommands(program: Command): void {
 `,
     );
   addNodeFlags(models.command('list', { isDefault: true }))
-    .summary('list each model with its machine, abilities, load and remaining budget')
+    .summary('list each model with its machine, size, abilities, load and remaining budget')
     .addHelpText('before', 'Examples:\n  ampmesh models\n')
     .action(listModels);
   withOperatorFlags(models.command('usage'))
@@ -59,6 +60,7 @@ export function addSharingCommands(program: Command): void {
     .action(async (flags) => (await import('../inspect/model-usage.ts')).showModelUsage(flags));
   addModelFlags(addForegroundFlags(models.command('share')))
     .argument('<server>', 'ollama, lmstudio, llama.cpp, vllm, or the URL of an OpenAI-compatible server')
+    .option('--force', 'accept a model whose size differs from that of its pool')
     .summary('share a model server until Ctrl-C; "ampmesh add" keeps it shared')
     .addHelpText('before', 'Examples:\n  ampmesh models share ollama --with research\n')
     .action(shareModels);
@@ -111,6 +113,7 @@ async function listModels(flags: NodeChoice): Promise<void> {
     ({ name, machine, kind, tools, images, window, slots, running, waiting, ...model }) => [
       name,
       machine,
+      describeModelSize(model.size),
       [kind, tools && 'tools', images && 'images'].filter(Boolean).join(', ') || 'not stated',
       String(window ?? ''),
       model.isDown ? 'server down' : describeLoad(running, slots, waiting),
@@ -127,7 +130,8 @@ async function listModels(flags: NodeChoice): Promise<void> {
         .join(', '),
     ],
   );
-  print(table(['model', 'machine', 'abilities', 'window', 'calls', 'notes'], rows));
+  print(table(['model', 'machine', 'size', 'abilities', 'window', 'calls', 'notes'], rows));
+  note(...describeMixedPools(models));
   const [best] = rankChatModels(all.filter(({ mayCall, isDown }) => mayCall && !isDown));
   for (const machine of new Set(models.filter(({ isDown }) => isDown).map((model) => model.machine))) {
     note(`Start the model server on ${machine}. Its models return by themselves.`);
@@ -146,6 +150,7 @@ async function shareModels(target: string, flags: ForegroundFlags): Promise<void
   const name = flags.name ?? usual;
   const secrets = await openOwnSecrets();
   const server = await readModelServer(name, settings, secrets);
+  await checkPools(findNodes(flags, 'agent')[0]!, server.models, flags);
   if (settings.provider !== undefined) note(...describeProviderShare(server));
   await runInForeground(createModelShareKind(name, settings, secrets), flags);
 }

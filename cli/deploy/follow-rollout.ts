@@ -75,7 +75,9 @@ export async function followRollout(
   const logs = `"ampmesh logs ${name}" has the output of its replicas.`;
   const isUncalled =
     version > 1 && running.length > 0 && running.every(({ done, failed }) => done + failed === 0);
-  const caution = isUncalled ? ['It has had no call yet, so the trial has only shown that it starts.'] : [];
+  const caution = isUncalled
+    ? ['This version starts, but nobody has called it yet, so its skills are untested.']
+    : [];
   if (shown.isOnProbation) {
     caution.push(
       `Until ${probationCallCount} calls have ended, the hosts roll it back if it fails too many.`,

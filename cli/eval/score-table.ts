@@ -14,7 +14,7 @@ export function tabulateScores<Row extends Accuracy & { readonly name: string }>
     [kind]: printableLine(row.name),
     cases: row.count,
     'right (95 % interval)': describeAccuracy(row),
-    ...(rows.length > 1 && { 'points vs first': describeDifference(row) }),
+    ...(rows.length > 1 && { [`difference from ${printableLine(rows[0]!.name)}`]: describeDifference(row) }),
     ...more(row),
   }));
   return table(

@@ -5,6 +5,7 @@ import { readAgentFile, readSaved } from '../../apps/llm/agent-file/read-agent-f
 import { readCases } from '../../apps/scores/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { countOf } from '../../protocol/formatting/count-of.ts';
+import { describeDifference } from '../../protocol/formatting/scores.ts';
 import { oneLine } from '../../protocol/models/fence.ts';
 import type { Feedback } from '../answer-cache/own-feedback.ts';
 import type { NodeChoice } from '../connect/find-nodes.ts';
@@ -180,10 +181,9 @@ function describeResult({ winner, proposalCount }: SearchResult): readonly strin
     ];
   }
   const { cases, rightBefore, rightAfter, repaired, broken, gain, isReliable } = winner.verdict;
-  const [mean, low, high] = [gain.mean, gain.low, gain.high].map((share) => Math.round(share * 100));
   return [
     `Right on ${cases} unseen test cases: ${rightBefore} before, ${rightAfter} after (${repaired} repaired, ${broken} broken).`,
-    `Difference: ${mean} points${low === high ? ', the same in every case' : ` (95 % interval: ${low} to ${high})`}.`,
+    `Difference (95 % interval): ${describeDifference({ difference: gain })}.`,
     isReliable
       ? 'The gain is reliable.'
       : 'No reliable gain, so the file is unchanged. Too few test cases improved to rule out chance, so add cases.',

@@ -180,14 +180,14 @@ function toPairs(before: readonly Attempt[], after: readonly Attempt[]) {
 }
 
 function judgeWinner(before: readonly Attempt[], after: readonly Attempt[]) {
-  const { count, wins, losses, isClear, ...gain } = compareScorePairs(toPairs(before, after));
+  const gain = compareScorePairs(toPairs(before, after));
   return {
-    isReliable: isClear && gain.mean > 0,
-    cases: count,
+    isReliable: gain.isClear && gain.mean > 0,
+    cases: gain.count,
     rightBefore: countRight(before),
     rightAfter: countRight(after),
-    repaired: wins,
-    broken: losses,
+    repaired: gain.wins,
+    broken: gain.losses,
     gain,
   };
 }

@@ -13,7 +13,7 @@ import {
   readInputs,
 } from '../../apps/datasets/index.ts';
 import { readShardFile, startShardedRun } from '../../apps/feeder/index.ts';
-import { batchLimits, openRuns } from '../../apps/runs/index.ts';
+import { batchLimits, openRuns, type RunShown } from '../../apps/runs/index.ts';
 import type { Agent } from '../../client/connection/index.ts';
 import { openUntypedCaller, type SkillContract } from '../../client/define/index.ts';
 import { AmpError, isErrorNamed } from '../../protocol/errors.ts';
@@ -22,6 +22,7 @@ import { environmentOf, parseEnvironment } from '../../protocol/identity/environ
 import { describeAmounts, parseBudget } from '../ask/budget.ts';
 import { readEncodingFlag } from '../flags/encoding-flag.ts';
 import { asPerson, type PersonFlags, readSpanMs, readWhole } from '../jobs/as-person.ts';
+import { showMoment } from '../jobs/show-task.ts';
 import { command, json, note, print } from '../terminal/screen.ts';
 import { handToService, hasServiceOf, whileFeeding } from './feed-here.ts';
 import { deliverResults, followBatch } from './follow-batch.ts';
@@ -102,7 +103,7 @@ export async function callEach(name: string, flags: BatchFlags): Promise<void> {
 
       if (run.kind !== 'batch') return print(flags.json === true ? json(run) : `${id} ${run.note}`);
       if (!(isNew ?? (flags.name === undefined || run.startedAt >= beganAt))) {
-        note(`The batch ${id} exists already, so nothing new was started.`);
+        note(describeExisting(run));
       }
       if (run.batch.reusedCount !== undefined) {
         note(
@@ -138,6 +139,11 @@ export async function callEach(name: string, flags: BatchFlags): Promise<void> {
     },
     parseEnvironment(flags.environment),
   );
+}
+
+function describeExisting({ id, endedAt }: RunShown): string {
+  if (endedAt === undefined) return `The batch ${id} exists already, so nothing new was started.`;
+  return `Nothing was run again. The batch ${id} exists already, and its results are from ${showMoment(endedAt)}. To run the inputs again, give another --name.`;
 }
 
 /** A Slurm job may wait in its queue for days, and its skills are known before it starts. */

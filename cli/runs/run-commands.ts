@@ -103,14 +103,14 @@ export async function showRun(
   [said = '', ...others]: readonly string[],
   flags: RunFlags & ScoreFlags,
 ): Promise<void> {
-  const { expect, judge, verdicts, min, field, by, budget } = flags;
+  const { expect, judge, verdicts, min, field, by, budget, worse } = flags;
   const number = readWhole('--input', flags.input);
   const isScored = (expect ?? judge ?? verdicts) !== undefined;
   const refuse = (what: string) => new AmpError('AMP-1502', what);
   if (number !== undefined && others.length > 0) throw refuse('--input takes one batch.');
   if (budget !== undefined && judge === undefined) throw refuse('--budget needs --judge.');
-  if (!isScored && (min ?? field ?? by ?? others[1]) !== undefined) {
-    throw refuse('--min, --field, --by and a third batch need --expect or --judge.');
+  if (!isScored && (worse === false || (min ?? field ?? by ?? others[1]) !== undefined)) {
+    throw refuse('--min, --no-worse, --field, --by and a third batch need --expect or --judge.');
   }
 
   if (isScored) {

@@ -1,9 +1,15 @@
 /** `ampmesh run show A B … --expect COLUMN`. */
 import type { Runs } from '../../apps/runs/index.ts';
-import { judgeBatches, type ScoreBatchesInit, scoreBatches } from '../../apps/scores/index.ts';
+import {
+  type BatchScores,
+  judgeBatches,
+  type ScoreBatchesInit,
+  scoreBatches,
+} from '../../apps/scores/index.ts';
 import { outputText } from '../../apps/workflows/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { printableLine } from '../../protocol/formatting/printable.ts';
+import { describeCaseScore, explainScores } from '../../protocol/formatting/scores.ts';
 import { describeSpent, nothingSpent } from '../../protocol/models/thinking.ts';
 import { parseBudget } from '../ask/budget.ts';
 import { tabulateScores } from '../eval/score-table.ts';
@@ -15,6 +21,8 @@ import { followBatch } from './follow-batch.ts';
 export interface ScoreFlags
   extends ScoreBatchesInit,
     Readonly<Partial<Record<'min' | 'judge' | 'budget', string>>> {
+  /** `--no-worse` sets it to false. */
+  readonly worse?: boolean;
   readonly full?: boolean;
   readonly json?: boolean;
 }
@@ -22,10 +30,14 @@ export interface ScoreFlags
 const rowsShown = 20;
 
 export async function showScores(runs: Runs, names: readonly string[], flags: ScoreFlags) {
-  const { expect, field, judge, full } = flags;
+  const { expect, field, judge, worse } = flags;
   const min = Number(flags.min ?? 0);
   if (!(min >= 0 && min <= 1) || flags.min === '') {
     throw new AmpError('AMP-1502', '--min takes a share from 0 to 1.');
+  }
+
+  if (worse === false && names.length < 2) {
+    throw new AmpError('AMP-1502', '--no-worse compares the last batch with the first, so it needs two.');
   }
 
   let { verdicts } = flags;
@@ -38,38 +50,61 @@ export async function showScores(runs: Runs, names: readonly string[], flags: Sc
   }
 
   const scores = await scoreBatches(runs, names, { ...flags, verdicts });
-  const { batches, labels, rows } = scores;
-  if (labels) note(printableLine(`A text must end with a line that is one of: ${labels.join(', ')}`, 200));
-  for (const [at, { name, count, skippedCount, difference }] of batches.entries()) {
-    if (skippedCount > 0) note(`${name}: ${skippedCount} inputs have no "${expect}", and are left out.`);
-    const shared = difference?.count ?? 0;
-    if (at > 0 && shared < Math.max(count, batches[0]!.count)) {
-      note(
-        `${name} shares only ${shared} cases with the first batch. To match them by a kept column, add --by.`,
-      );
-    }
+  const notes = explainScores(scores).map((text) => printableLine(text, 500));
+  if (flags.json === true) {
+    print(json({ ...scores, verdicts }));
+    note(...notes);
+  } else {
+    printBatches(scores);
+    note(...notes);
+    printCases(scores, flags);
   }
-  // A mean of shares can miss its exact value in the last bit.
-  if (batches.at(-1)!.accuracy! < min - 1e-12) {
-    process.exitCode = exitCodes.threshold;
-    note(`The accuracy of ${batches.at(-1)!.name} is below --min ${min}.`);
-  }
-  if (flags.json === true) return print(json({ ...scores, verdicts }));
+  checkThresholds(scores, min, flags);
+}
 
+function checkThresholds({ batches }: BatchScores, min: number, { worse }: ScoreFlags): void {
+  const first = batches[0]!;
+  const last = batches.at(-1)!;
+  function fail(reason: string): void {
+    process.exitCode = exitCodes.threshold;
+    note(reason);
+  }
+
+  // A mean of shares can miss its exact value in the last bit.
+  if (last.accuracy! < min - 1e-12) fail(`The accuracy of ${last.name} is below --min ${min}.`);
+  if (worse !== false) return;
+
+  if (last.difference === undefined) {
+    throw new AmpError(
+      'AMP-1502',
+      `--no-worse cannot compare ${last.name} with ${first.name}, because they share no case.`,
+    );
+  }
+  if (last.difference.high < 0) {
+    fail(
+      `${last.name} fails --no-worse: the whole interval of its difference from ${first.name} is below zero.`,
+    );
+  }
+}
+
+function printBatches({ batches }: BatchScores): void {
   print(
     tabulateScores('batch', batches, ({ failedCount, medianMs, bill }) => ({
       failed: failedCount,
-      'median time': showSpan(medianMs),
+      'median time, with waits': showSpan(medianMs),
       bill: describeSpent(bill ?? nothingSpent),
     })),
   );
+}
+
+function printCases({ batches, rows }: BatchScores, { full }: ScoreFlags): void {
   const cut = (value: unknown) => printableLine(outputText(value), full ? Infinity : 60);
   const cells = rows
     .slice(0, full ? Infinity : rowsShown)
     .map(({ number, input, expected, results }) => [
       ...[number, input, expected].map(cut),
       ...results.map((result) =>
-        result ? `${Number(result.score.toFixed(2))}: ${cut(result.output ?? result.error)}` : '',
+        result ? `${describeCaseScore(result.score)}: ${cut(result.output ?? result.error)}` : '',
       ),
     ]);
   if (cells.length > 0) {

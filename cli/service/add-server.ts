@@ -4,9 +4,10 @@ import { existsSync } from 'node:fs';
 import { describeProviderShare } from '../../apps/llm/sharing/describe-share.ts';
 import type { ModelShareSettings, ToolShareSettings } from '../../apps/llm/sharing/share-settings.ts';
 import { AmpError } from '../../protocol/errors.ts';
+import type { ModelFacts } from '../../protocol/models/shared-models.ts';
 import { toPartName } from '../../server/service/index.ts';
 import { describeEntry, openPart } from '../../server/service/part-kinds.ts';
-import { serviceFile } from '../../server/service/service-client.ts';
+import { askService, serviceFile } from '../../server/service/service-client.ts';
 import {
   type PartEntry,
   readServiceState,
@@ -14,8 +15,10 @@ import {
   resolveStatePath,
 } from '../../server/service/service-file.ts';
 import { type RuleFlags, readDailyFlag } from '../access/rule-flags.ts';
+import { findNodes } from '../connect/find-nodes.ts';
 import { readModelShare, readServedShare, readToolShare, type ShareFlags } from '../flags/share-flags.ts';
 import { note } from '../terminal/screen.ts';
+import { checkPools } from './check-pool.ts';
 
 const commonFlags = ['name', 'with', 'key', 'only', 'env', 'json'];
 const modelFlags = ['concurrency', 'budget', 'personBudget', 'per', 'price', 'window', 'local'];
@@ -28,6 +31,7 @@ type ServerFlags = ShareFlags &
     readonly name?: string;
     readonly mcp?: string;
     readonly serve?: string;
+    readonly force?: boolean | undefined;
     readonly json?: boolean | undefined;
   };
 
@@ -54,7 +58,7 @@ export function refuseServerFlags(flags: object): void {
  */
 export async function readServerPart(target: string | undefined, flags: ServerFlags) {
   const own = [...commonFlags, ...(flags.mcp === undefined ? modelFlags : [...toolFlags, 'daily'])];
-  if (flags.serve !== undefined && flags.mcp === undefined) own.push(...serveFlags);
+  if (flags.mcp === undefined) own.push(...(flags.serve === undefined ? ['force'] : serveFlags));
   if (flags.mcp === undefined && flags.daily !== undefined) {
     refuseFlag('daily', 'a model server. Use --person-budget with --per day');
   }
@@ -73,7 +77,7 @@ export async function readServerPart(target: string | undefined, flags: ServerFl
   // A provider's usual variable must not replace a key that was named earlier.
   const keptKey = flags.key === undefined && earlier?.key !== undefined && { key: earlier.key };
   const entry = earlier === undefined ? given : keepOptions(name, earlier, { ...given, ...keptKey });
-  if (flags.serve === undefined) await tryServer(name, entry);
+  if (flags.serve === undefined) await tryServer(name, entry, flags);
   const kept = Object.keys(earlier ?? {}).filter((field) => own.includes(field) && !(field in given));
   if (kept.length > 0 && flags.json !== true) {
     note(
@@ -140,7 +144,7 @@ function keepOptions(name: string, earlier: PartEntry, { cwd, ...given }: PartEn
   return { ...earlier, ...given, ...('env' in given && { env }) };
 }
 
-async function tryServer(name: string, entry: PartEntry): Promise<void> {
+async function tryServer(name: string, entry: PartEntry, { force }: ServerFlags): Promise<void> {
   // A key that was given earlier may be known only to the service.
   for (const [variable, value] of Object.entries(readServiceVariables())) {
     if (JSON.stringify(entry).includes(`"env:${variable}"`)) process.env[variable] ??= value;
@@ -151,10 +155,21 @@ async function tryServer(name: string, entry: PartEntry): Promise<void> {
   if (models !== undefined) {
     const { readModelServer } = await import('../../apps/llm/sharing/model-share.ts');
     const server = await readModelServer(name, { url: models, ...options } as ModelShareSettings, secrets);
+    await checkPoolsOfPart(name, server.models, force);
     if (options.provider !== undefined) note(...describeProviderShare(server));
     return;
   }
   const { openToolShareKind } = await import('../../apps/llm/sharing/tool-share.ts');
   const init = { folder: resolveStatePath(String(cwd)), secrets, warn: note };
   await (await openToolShareKind(name, options as ToolShareSettings, init)).close?.();
+}
+
+/** While the node is down, its pools are unknown. `ampmesh models` then warns of a mixed one later. */
+async function checkPoolsOfPart(name: string, models: readonly ModelFacts[], force: boolean | undefined) {
+  const service = await askService();
+  if (service?.node.httpUrl === undefined) return;
+
+  const node = findNodes({ node: service.node.httpUrl }, 'agent')[0]!;
+  const ownAgents = service.parts.find((part) => part.name === name)?.agents?.map(({ did }) => did);
+  await checkPools(node, models, { ownAgents, force });
 }

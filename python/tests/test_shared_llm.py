@@ -9,7 +9,7 @@ from fakes import raises_code
 from ampmesh.connection.http_post import Response
 from ampmesh.define.llm.meter import Bill
 from ampmesh.define.llm.shared_llm import LlmRequest, call_shared_llm
-from ampmesh.protocol.wire import Message
+from ampmesh.protocol.wire import AmpError, Message
 
 MODELS = [{"name": "vectors", "kind": "embeddings"}, {"name": "small", "price": {"in": 1e6, "out": 2e6}}]
 ANSWER = {"message": {"content": "Lisbon"}}
@@ -108,3 +108,13 @@ def test_a_refusal_of_the_provider_has_the_code_of_llms_and_one_of_the_node_keep
 ) -> None:
     with raises_code(code):
         ScriptedNode(Response(status, {}, body)).ask()
+
+
+@pytest.mark.parametrize(
+    ("sampling", "remedy"), [({"max_tokens": 20}, "Raise `max_tokens`, which is 20"), ({}, "shorter reply")]
+)
+def test_a_reply_that_is_cut_off_names_its_remedy(sampling: Message, remedy: str) -> None:
+    node = ScriptedNode(respond({}, choice={**ANSWER, "finish_reason": "length"}))
+
+    with pytest.raises(AmpError, match=remedy):
+        asyncio.run(call_shared_llm(node, LlmRequest("Where?", sampling=sampling), node.bill))

@@ -119,13 +119,17 @@ async function savePart(
     return chosen;
   });
   settleGrants(name, { secrets: granted });
-  if ((await askService('reload')) === undefined) return stopped(name, saved);
   const find = (status: ServiceStatus | undefined) => status?.parts.find((part) => part.name === name);
+  // After a mere retry, a part would still be judged by its earlier crashes.
+  const wasFailing = find(before)?.state === 'failing';
+  const reloaded = await askService(wasFailing ? `restart ${name}` : 'reload');
+  if (reloaded === undefined) return stopped(name, saved);
+
   const isSettled = (status: ServiceStatus | undefined) =>
     (status?.node.state === 'failing' && hasFailed(status.node)) ||
     (find(status)?.state !== 'starting' && find(status)?.problem !== notResponding);
   // Until the part has stopped, its health is that of its earlier settings, which may also begin to fail just now.
-  const earlierStates = find(before)?.state === 'failing' ? ['failing'] : ['running', 'failing'];
+  const earlierStates = wasFailing ? ['failing'] : ['running', 'failing'];
   if (isChanged) await awaitService((status) => !earlierStates.includes(find(status)?.state ?? ''), 5_000);
   else await new Promise((done) => setTimeout(done, 100));
   return find(await awaitService(isSettled, startMs)) ?? stopped(name, saved);

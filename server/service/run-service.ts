@@ -57,8 +57,9 @@ export async function runService(onLine?: (line: string) => void, ending?: Promi
     socket.on('error', () => socket.destroy());
     socket.once('data', async (data) => {
       const request = String(data).trim();
-      if (request === 'reload') reload();
-      if (request.startsWith('restart ')) supervisor.restart(request.slice('restart '.length));
+      const isRestart = request.startsWith('restart ');
+      if (isRestart) supervisor.stopPart(request.slice('restart '.length));
+      if (isRestart || request === 'reload') reload();
       if (request === 'stop') {
         asked.resolve(undefined);
         await stopped.promise;

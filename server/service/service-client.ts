@@ -66,7 +66,7 @@ export interface ServiceStatus {
   readonly parts: readonly PartStatus[];
 }
 
-/** `reload` also retries failing parts at once. `stop` answers when everything has stopped. `restart` names a command. */
+/** `reload` also retries failing parts at once. `stop` answers when everything has stopped. `restart` reloads, and replaces the named part's own process. */
 export type ServiceRequest = 'status' | 'reload' | 'stop' | `restart ${string}`;
 
 export { notResponding };

@@ -109,10 +109,13 @@ export class Supervisor {
     this.#reconcile(isRetry);
   }
 
-  /** Lets the process of a command finish its work, and starts it again. */
-  restart(name: string): void {
+  /**
+   * Lets the process of a command finish its work, and also stops a part's own host if that is failing. The next
+   * `reload` starts a process that has no history of crashes.
+   */
+  stopPart(name: string): void {
     if (this.#processes.has(`run ${name}`)) this.#stopProcess(`run ${name}`);
-    this.#reconcile();
+    if (this.#processes.get(`host ${name}`)?.health.state === 'failing') this.#stopProcess(`host ${name}`);
   }
 
   status(): ServiceStatus {

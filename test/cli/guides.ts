@@ -84,7 +84,8 @@ export const testedElsewhere: Readonly<Record<string, string>> = {
 export const guides: Readonly<Record<string, Guide>> = {
   batches: {
     files: {
-      'tickets.csv': 'id,text,priority\n1,The printer is down,2\n2,"I paid twice, and want it back",1\n',
+      'tickets.csv':
+        'id,text,priority,label\n1,The printer is down,2,hardware\n2,"I paid twice, and want it back",1,billing\n',
       'package.json': '{"name":"support","type":"module"}',
       '.deployignore': 'home/\nbin/\ndeploy/\nexamples/\n',
     },
@@ -92,7 +93,12 @@ export const guides: Readonly<Record<string, Guide>> = {
       `mkdir node_modules && ln -s ${fromRoot('.')} node_modules/ampmesh && ln -s ${fromRoot('node_modules/zod')} node_modules/`,
       'ampmesh up && ampmesh add ollama --only qwen3 && ampmesh deploy allow',
     ],
-    typed: { 'deploy --environment': 'deploy classify.ts --environment' },
+    typed: {
+      'deploy --environment': 'deploy classify.ts --environment',
+      '$(git rev-parse --short HEAD)-$(date +%s)': '1a2b3c4',
+      '--min 0.8': '--min 0',
+    },
+    skipped: /llama-server|:808\d|^set -e/,
     waits: { "ampmesh call classify '": 'ampmesh models | grep qwen3' },
     shows: [
       '"team":',
@@ -100,6 +106,8 @@ export const guides: Readonly<Record<string, Guide>> = {
       'classifier',
       'I paid twice',
       '0 inputs have another result',
+      'difference from old',
+      'ci-1a2b3c4 .*the same score',
       'next at',
       'is removed',
     ],

@@ -203,7 +203,9 @@ test('a trial gives both agents the same job, and no verdict on few cases', asyn
   const cases = join(mesh.folder, 'cases.yaml');
   writeFileSync(cases, '\uFEFF- ask: Tune my piano\r\n  expect: master\r\n', 'utf16le');
   const { text } = await run('trial', 'boaster', 'master', '--cases', cases);
-  expect(text).toMatch(/boaster\W+1\W+0 %[\s\S]*master\W+1\W+100 %.*not clear[\s\S]*Nothing was recorded/);
+  expect(text).toMatch(
+    /boaster\W+1\W+0 %[\s\S]*master\W+1\W+100 %.*may be chance[\s\S]*Nothing was recorded/,
+  );
 });
 
 test('a trial of two agents records ratings only with --learn', async () => {

@@ -44,7 +44,7 @@ test('a table runs, its failure is explained and retried, and the results are te
   expect(readLines((await ampmesh('run result night --failed')).stdout)).toMatchObject([{ number: 2 }]);
   expect(await ampmesh('call label --each tickets.csv --name night')).toMatchObject({
     code: 1,
-    stderr: expect.stringContaining('exists already'),
+    stderr: expect.stringContaining('Nothing was run again'),
   });
 
   office.write('starts.log.repaired', '');

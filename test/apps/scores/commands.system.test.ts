@@ -44,14 +44,29 @@ test('a worse version fails with --min, and its differing rows are shown', async
 
   expect(code).toBe(99);
   expect(stdout).toMatch(/old\W+12\W+91\.7 % \(64\.6 to 98\.5\).*11 LLM calls/);
-  expect(stdout).toMatch(/new\W+12\W+25 % \(8\.9 to 53\.2\)\W+-66\.7 \(-98 to -35\.4\), worse\W+2\W/);
-  expect(stdout).toMatch(/1: <b>ticket 7<\/b>.*0: <b>ticket 7<\/b>s/);
+  expect(stdout).toMatch(/new\W+12\W+25 % \(8\.9 to 53\.2\)\W+-66\.7 points \(-98 to -35\.4\), worse\W+2\W/);
+  expect(stdout).toMatch(/right: <b>ticket 7<\/b>.*wrong: <b>ticket 7<\/b>s/);
+});
+
+test.each([
+  ['old new', 99],
+  ['new old', 0],
+  ['old old', 0],
+  ['old', 2],
+])('with --no-worse, the batches "%s" exit with %i', async (batches, code) => {
+  expect(await ampmesh(`run show ${batches} --expect label --no-worse`)).toMatchObject({ code });
+});
+
+test('a finished batch says that nothing was run again', async () => {
+  const callCount = office.provider.calls.length;
+  const { stderr } = await ampmesh('call label --each first.json --name first --keep label');
+
+  expect(stderr).toContain('Nothing was run again');
+  expect(office.provider.calls).toHaveLength(callCount);
 });
 
 test('a judge scores each distinct result once', async () => {
-  const { code, stdout } = await ampmesh(
-    'run show old new --expect label --field label --judge judge --min 0.9 --json',
-  );
+  const { code, stdout } = await ampmesh('run show old new --expect label --judge judge --min 0.9 --json');
   const { batches, verdicts } = JSON.parse(stdout);
 
   expect([code, batches]).toMatchObject([0, [{ accuracy: 11 / 12 }, { accuracy: 11 / 12 }]]);
@@ -97,11 +112,13 @@ test.runIf(hasChromium)(
     await page.getByRole('option', { name: 'label' }).waitFor({ state: 'attached' });
     await page.getByLabel('Column with the right answers').selectOption('label');
 
-    await page.getByText('-66.7 (-98 to -35.4), worse').waitFor();
+    await page.getByText('-66.7 points (-98 to -35.4), worse').waitFor();
     await page.getByText('91.7 % (64.6 to 98.5)').waitFor();
+    await page.getByText(/The cost of old includes 10\sreused results/).waitFor();
+    await page.getByRole('columnheader', { name: 'Paid by this batch' }).waitFor();
     const rows = page.getByRole('region', { name: /8\scases with different scores/ });
     expect(await rows.getByRole('row').nth(1).innerText()).toMatch(
-      /100 %\s+<b>ticket 0<\/b>\s+0 %\s+<b>ticket 0<\/b>s/,
+      /right\s+<b>ticket 0<\/b>\s+wrong\s+<b>ticket 0<\/b>s/,
     );
     expect([...(await inspectThemes(page, 'compare')), ...faults]).toEqual([]);
   },

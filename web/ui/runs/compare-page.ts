@@ -2,7 +2,12 @@
 import { h } from 'preact';
 import type { BatchInput } from '../../../apps/runs/index.ts';
 import type { BatchScores } from '../../../apps/scores/index.ts';
-import { describeAccuracy, describeDifference } from '../../../protocol/formatting/scores.ts';
+import {
+  describeAccuracy,
+  describeCaseScore,
+  describeDifference,
+  explainScores,
+} from '../../../protocol/formatting/scores.ts';
 import type { ShownNow } from '../../../server/web-api/browser/api-types.ts';
 import { counted, durationText, momentText, numberText, shortly } from '../parts/format.ts';
 import { useNode } from '../parts/node-data.ts';
@@ -60,7 +65,7 @@ export function ComparePage({ now, query }: { readonly now: ShownNow; readonly q
       'Batches',
       para(
         'quiet',
-        'Choose the baseline first. A batch has the right answers if it was started with --keep COLUMN.',
+        'The others are compared with the batch that you choose first. A batch has the right answers if it was started with --keep COLUMN.',
       ),
       div('row', boxes),
       div(
@@ -81,15 +86,13 @@ export function ComparePage({ now, query }: { readonly now: ShownNow; readonly q
   ];
 }
 
-function drawScores({ batches, labels, rows, rowCount }: Scores) {
+function drawScores(scores: Scores) {
+  const { batches, rows, rowCount } = scores;
   const figures = batches.map((batch) => [
     pageLink(runPlace(batch.id), batch.name),
-    [
-      numberText(batch.count),
-      batch.skippedCount > 0 && small(`${batch.skippedCount} without an answer are left out`),
-    ],
+    numberText(batch.count),
     describeAccuracy(batch),
-    [describeDifference(batch), batch.difference && small(`on ${counted(batch.difference.count, 'case')}`)],
+    describeDifference(batch),
     numberText(batch.failedCount),
     durationText(batch.medianMs),
     amountText(batch.bill),
@@ -100,7 +103,7 @@ function drawScores({ batches, labels, rows, rowCount }: Scores) {
     ...results.map(
       (result) =>
         result && [
-          badge(result.score === 1 ? 'good' : 'fault', describeAccuracy({ accuracy: result.score })),
+          badge(result.score === 1 ? 'good' : 'fault', describeCaseScore(result.score)),
           ' ',
           textOf(result.output ?? result.error),
         ],
@@ -111,10 +114,18 @@ function drawScores({ batches, labels, rows, rowCount }: Scores) {
     card(
       'Accuracy',
       wideTable(
-        ['Batch', 'Cases', 'Right (95 % interval)', 'Points vs first', 'Failed', 'Median time', 'Cost'],
+        [
+          'Batch',
+          'Cases',
+          'Right (95 % interval)',
+          `Difference from ${batches[0]!.name}`,
+          'Failed',
+          'Median time, with waits',
+          'Cost of all results',
+        ],
         figures,
       ),
-      labels && para('quiet', `A text must end with a line that is one of: ${textOf(labels.join(', '))}`),
+      explainScores(scores).map((text) => para('quiet', shortly(text, 500))),
     ),
     card(
       `${counted(rowCount, 'case')} with ${batches.length > 1 ? 'different scores' : 'a wrong result'}`,

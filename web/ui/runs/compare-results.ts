@@ -17,7 +17,10 @@ export function drawTotals(batches: readonly ListedRun[]) {
     numberText(batch.spent?.tokens ?? 0),
     amountText({ cost: batch.spent?.cost ?? 0 }) || '–',
   ]);
-  return card('Cost and time', wideTable(['Batch', 'Inputs', 'From start to end', 'Tokens', 'Cost'], rows));
+  return card(
+    'Cost and time',
+    wideTable(['Batch', 'Inputs', 'From start to end', 'Tokens', 'Paid by this batch'], rows),
+  );
 }
 
 export function ResultDifferences({ first, second }: Readonly<Record<'first' | 'second', ListedRun>>) {
