@@ -21,7 +21,8 @@ test('a file that has kept crashing runs as soon as it is repaired and added aga
   await machine.run('up', ...(await ownPortFlags()));
 
   await add("throw new Error('a mistake');");
-  await machine.untilPart('rules', ({ restartCount = 0 }) => restartCount >= 3);
+  // The pause after the sixth crash is long enough for the next command to find no process.
+  await machine.untilPart('rules', ({ restartCount = 0 }) => restartCount >= 6);
 
   const repaired = `import { defineAgent } from '${client}';
 export const ruler = defineAgent({ name: 'ruler', onStart: (self) => self.log('started') });`;
