@@ -97,6 +97,7 @@ export const guides: Readonly<Record<string, Guide>> = {
       'deploy --environment': 'deploy classify.ts --environment',
       '$(git rev-parse --short HEAD)-$(date +%s)': '1a2b3c4',
       '--min 0.8': '--min 0',
+      'tickets/*.parquet': 'ticket*.csv',
     },
     skipped: /llama-server|:808\d|^set -e/,
     waits: { "ampmesh call classify '": 'ampmesh models | grep qwen3' },
