@@ -121,6 +121,11 @@ test.runIf(hasChromium)(
       /right\s+<b>ticket 0<\/b>\s+wrong\s+<b>ticket 0<\/b>s/,
     );
     expect([...(await inspectThemes(page, 'compare')), ...faults]).toEqual([]);
+
+    // The page is drawn again several times meanwhile.
+    const idField = page.getByLabel('Column with each row’s id');
+    await idField.pressSequentially('ticket_number', { delay: 400 });
+    expect(await idField.inputValue()).toBe('ticket_number');
   },
   300_000,
 );

@@ -38,8 +38,9 @@ export function ComparePage({ now, query }: { readonly now: ShownNow; readonly q
     else next.set(name, value);
     location.replace(`#/compare?${next}`);
   }
-  const bind = (name: string) => ({
-    value: query.get(name) ?? '',
+  // A field reports a change only when it is left. With `value`, each redraw would erase what was typed until then.
+  const bind = (name: string, property: 'value' | 'defaultValue' = 'defaultValue') => ({
+    [property]: query.get(name) ?? '',
     onChange: ({ target }: Event) => choose(name, (target as HTMLInputElement).value),
   });
 
@@ -65,15 +66,15 @@ export function ComparePage({ now, query }: { readonly now: ShownNow; readonly q
       'Batches',
       para(
         'quiet',
-        'The others are compared with the batch that you choose first. A batch has the right answers if it was started with --keep COLUMN.',
+        'The others are compared with the batch that you choose first. To score a batch, start it with --keep and the column that has the right answers.',
       ),
       div('row', boxes),
       div(
         'row fields',
-        tag('label')('grow', small('Column with the right answers'), tag('select')(bind('expect'), columns)),
+        tag('label')('grow', small('Column with the right answers'), tag('select')(bind('expect', 'value'), columns)),
         labelled('Field of the output (optional)', bind('field')),
-        labelled('Column that identifies a case (optional)', bind('by')),
-        labelled('Batch of a judge (optional)', bind('verdicts')),
+        labelled('Column with each row’s id (optional)', bind('by')),
+        labelled('Batch with a judge’s verdicts (optional)', bind('verdicts')),
       ),
     ),
     batches.length > 0 && drawTotals(batches),
