@@ -54,7 +54,7 @@ export class AccountLease {
     return { ...used, calls: ceiling.calls ?? 0 };
   }
 
-  /** Counts a size that an earlier attempt may have spent without a record. */
+  /** Counts a size, or calls of unknown size, that an earlier attempt may have spent without a record. */
   forfeit(size: Spending): void {
     this.#lost = addSpending(this.#lost, size);
   }

@@ -157,7 +157,7 @@ async def test_a_durable_run_continues_its_budget(limit: int, used: int, retry: 
     assert second.usage.unknown == ([] if retry else ["own"])
 
 
-@pytest.mark.parametrize(("budget", "left"), [({"calls": 200}, 189), ({"tokens": 1000}, 90)])
+@pytest.mark.parametrize(("budget", "left"), [({"calls": 200}, 189), ({"tokens": 1000}, 89)])
 @with_fake_clock
 async def test_a_run_that_the_last_release_has_recorded_continues(budget: Message, left: int) -> None:
     accounts = make_accounts()

@@ -1,4 +1,7 @@
-/** Computes each task's budget grant, so that concurrent tasks together stay within the rules. */
+/**
+ * Divides a run's budget among its tasks, so that together they stay within the rules. A grant is part of the task's entry in the
+ * journal, and `task-ledger.ts` enforces it.
+ */
 
 import { sleep } from '../../../client/internal.ts';
 import { AmpError } from '../../../protocol/errors.ts';

@@ -57,7 +57,7 @@ class AccountLease:
         return {**used, "calls": ceiling.get("calls", 0)}
 
     def forfeit(self, size: Amounts) -> None:
-        """Counts a size that an earlier attempt may have spent without a record."""
+        """Counts a size, or calls of unknown size, that an earlier attempt may have spent without a record."""
         self._lost = {kind: amount + size.get(kind, 0) for kind, amount in self._lost.items()}
 
     def secure(self) -> Awaitable[bool]:

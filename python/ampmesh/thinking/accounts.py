@@ -154,8 +154,16 @@ async def _make_lasting(account: Account, budget: Mapping[str, Any], records: In
 
     recorded = [await records.read("spent", records.retry, share) for share in range(SHARE_COUNT + 1)]
     if any(recorded):
-        # Up to one share was spent after the last record.
+        # After the last record, up to one share was spent, and then one more call.
         spent = {kind: max(record[kind] for record in recorded if record) for kind in KINDS}
+        lease.forfeit(_estimate_call(spent))
         spent["calls"] += max(0, math.ceil(budget.get("calls", 0) / SHARE_COUNT) - 1)
         lease.forfeit({kind: budget.get(kind, 0) / SHARE_COUNT for kind in SIZE_KINDS})
         account.resume(spent)
+
+
+def _estimate_call(spent: Mapping[str, float]) -> dict[str, float]:
+    """A record counts the call that it admits, without its size. If it has no size at all, later calls supply one."""
+    if spent["tokens"] == 0:
+        return {"calls": 1}
+    return {kind: spent[kind] / max(1, spent["calls"] - 1) for kind in SIZE_KINDS}

@@ -120,7 +120,7 @@ export interface HeldCall {
   readonly response: ServerResponse;
   /** Sends one token of a stream. */
   write(content: string): void;
-  finish(content?: string): void;
+  finish(content?: string, tokens?: number): void;
 }
 
 export type HeldServer = Awaited<ReturnType<typeof startHeldServer>>;
@@ -140,8 +140,8 @@ export async function startHeldServer(...models: string[]) {
       response.write(`data: ${JSON.stringify(event)}\n\n`);
     };
     const write = (content: string) => send({ choices: [{ index: 0, delta: { content } }] });
-    function finish(content = 'Tea.'): void {
-      const usage = { prompt_tokens: 10, completion_tokens: body.max_tokens ?? 5 };
+    function finish(content = 'Tea.', tokens = body.max_tokens ?? 5): void {
+      const usage = { prompt_tokens: 10, completion_tokens: tokens };
       if (body.stream !== true) {
         const choices = [{ index: 0, message: { role: 'assistant', content }, finish_reason: 'stop' }];
         response.writeHead(200, { 'content-type': 'application/json' });

@@ -178,8 +178,9 @@ test.each([
 
 test.each([
   [{ calls: 200 }, { calls: 8, tokens: 80, cost: 16 }, 189],
-  [{ tokens: 1_000 }, { calls: 5, tokens: 40, cost: 8 }, 94],
-  [{ cost: 200 }, { calls: 5, tokens: 40, cost: 8 }, 94],
+  [{ tokens: 1_000 }, { calls: 5, tokens: 40, cost: 8 }, 93],
+  [{ cost: 200 }, { calls: 5, tokens: 40, cost: 8 }, 93],
+  [{ tokens: 100 }, { calls: 1, tokens: 0, cost: 0 }, 9],
 ])(
   'a run that 0.13.0 has recorded continues: of %o, %o leaves %i calls',
   async (budget, spent, leftCount) => {
