@@ -1,5 +1,5 @@
 /**
- * Release 0.13.0 spends a part of four budgets. After an upgrade, each gets only its rest. The provider's log is the oracle, and
+ * Release 0.13.0 spends a part of several budgets. After an upgrade, each gets only its rest. The provider's log is the oracle, and
  * each prompt names its budget.
  */
 import { spawn } from 'node:child_process';
@@ -44,6 +44,7 @@ test.each(['stop', 'kill'] as const)('after a %s of 0.13.0, each budget has only
   const old = await startAgents(await importClient('0.13.0'), oldNode, identities, {
     batch: 8,
     workflow: 10,
+    effects: 10,
   });
 
   const flow = await old.flows.start({
@@ -53,7 +54,15 @@ test.each(['stop', 'kill'] as const)('after a %s of 0.13.0, each budget has only
       interrupted: { call: 'endless', input: 'workflow', after: 'ended' },
     },
   });
-  await until(() => old.held.has('workflow'));
+  // A step with effects is not repeated, so the next step gets what it has left.
+  const flowWithEffects = await old.flows.start({
+    rules: { budget },
+    steps: {
+      interrupted: { call: 'acting', input: 'effects', optional: true },
+      later: { call: 'endless', input: 'effects', after: 'interrupted' },
+    },
+  });
+  await until(() => old.held.has('workflow') && old.held.has('effects'));
 
   const inputs = Array.from({ length: 30 }, () => 'batch');
   const batch = await old.runs.startBatch('once', inputs, { budget, concurrency: 1 });
@@ -64,7 +73,13 @@ test.each(['stop', 'kill'] as const)('after a %s of 0.13.0, each budget has only
     await old.callReplica();
     expect(await askWithToken(oldNode, token)).toBe(200);
   }
-  expect(billed).toEqual({ batch: 64_000, workflow: 80_000, replica: 48_000, token: 48_000 });
+  expect(billed).toEqual({
+    batch: 64_000,
+    workflow: 80_000,
+    effects: 80_000,
+    replica: 48_000,
+    token: 48_000,
+  });
 
   await oldNode[end]();
   await stopOldShare();
@@ -82,6 +97,8 @@ test.each(['stop', 'kill'] as const)('after a %s of 0.13.0, each budget has only
   const ended = await upgraded.flows.result(flow);
   expect(ended.end).toBe('failed');
   expect(ended.spent.tokens).toBeGreaterThanOrEqual(billed.workflow);
+  const { spent } = await upgraded.flows.result(flowWithEffects);
+  expect(spent.tokens).toBeGreaterThanOrEqual(billed.effects);
 
   await expect(repeat(upgraded.callReplica)).rejects.toMatchObject({
     facts: { cause: { fault: 'account' } },
@@ -105,7 +122,7 @@ async function repeat(act: () => Promise<unknown>): Promise<never> {
 
 /** Returns the tokens that the provider bills from now on, by prompt. It obeys the limit of an answer. */
 function bill(provider: HeldServer) {
-  const billed = { batch: 0, workflow: 0, replica: 0, token: 0 };
+  const billed = { batch: 0, workflow: 0, effects: 0, replica: 0, token: 0 };
   const promptTokens = 10;
 
   provider.onCall = ({ body, finish }) => {
@@ -139,10 +156,12 @@ async function startAgents(
   }
 
   const skillOf = (name: string) => defineSkill({ name, description: `Thinks: ${name}`, readOnly: true });
-  const endless = skillOf('endless').handle((prompt, self) => repeat(() => think(prompt, self)));
+  const thinkOn = (prompt: string, self: current.Self) => repeat(() => think(prompt, self));
+  const acting = defineSkill({ name: 'acting', description: 'Thinks and acts' });
+  const skills = [skillOf('once').handle(think), skillOf('endless').handle(thinkOn), acting.handle(thinkOn)];
   const counted = skillOf('counted');
   const definitions = [
-    defineAgent({ name: 'thinker', skills: [skillOf('once').handle(think), endless] }),
+    defineAgent({ name: 'thinker', skills }),
     defineAgent({ name: 'replica', budget: { ...budget, per: 'ever' }, skills: [counted.handle(think)] }),
   ];
   const running = await client.startAgents(definitions, {
