@@ -59,6 +59,16 @@ export async function openSharedVenv(): Promise<{ readonly folder: string; reado
   return { folder: join(shared, 'venv'), python: join(shared, 'venv/bin/python') };
 }
 
+/** Returns a Python with mypy and pydantic, in the versions of the group `dev`. All tests share it. */
+export async function openTypeChecker(): Promise<string> {
+  const pins = readFileSync(fromRoot('python/pyproject.toml'), 'utf8').match(/(?:mypy|pydantic)==[\d.]+/g)!;
+  const shared = await prepareOnce(pins.join('-').replaceAll('==', '-'), async (folder) => {
+    const venv = await createVenv(folder);
+    await venv.install(...pins);
+  });
+  return join(shared, 'venv/bin/python');
+}
+
 /** Returns a Python that has pip. All tests share it, because installing and compiling pip takes several seconds. */
 async function prepareInstaller(): Promise<string> {
   const shared = await prepareOnce('pip', (folder) => promisify(execFile)('python3', ['-m', 'venv', folder]));

@@ -11,10 +11,13 @@ import { expectTypeScriptOutput, runPytest } from '../../client/agents/play-prog
 import { expectResultsOfWays } from '../../client/agents/play-ways.ts';
 import { fromRoot, useIntegrationMesh } from '../../harness/integration-mesh.ts';
 import { isGate } from '../../tiers.ts';
+import { checkPython } from '../manual-types/check-python.ts';
+import { checkTypeScript } from '../manual-types/check-typescript.ts';
 import { readFromRelease, unpackManual } from '../unpack-release.ts';
 import { deliberateBreaks, type Kind, lastRelease } from './breaks.ts';
 import { compareReference, createParser, findRefusal, listCommands, listMentions } from './commands.ts';
 import { listCodeWords, listExports, readPages, writeNamedFiles } from './manual.ts';
+import { listMembers, listSettings } from './names.ts';
 
 // Inside the project, the programs' imports of `ampmesh` reach this release.
 mkdirSync(fromRoot('.scratch'), { recursive: true });
@@ -108,6 +111,14 @@ test('its Python programs print what it shows, and its tests pass', async () => 
   );
 });
 
+test('its TypeScript blocks still have the right types', () => {
+  const { blockCount, errors } = checkTypeScript(pages);
+  const findings = Object.fromEntries(errors.map((error) => [error.split(' ')[0], error]));
+
+  expectOnlyListedBreaks('types', findings, 0);
+  expect(blockCount).toBeGreaterThan(80);
+});
+
 test('the values and types that it names are exported', () => {
   const words = listCodeWords(pages, folder);
   const { exports } = JSON.parse(readFromRelease(lastRelease, 'package.json')) as { exports: object };
@@ -123,6 +134,40 @@ test('the values and types that it names are exported', () => {
     }
   }
   expectOnlyListedBreaks('exports', findings, 190);
+});
+
+test('agents have the methods and handlers that it names, in both languages', async () => {
+  const members = listMembers(pages);
+  const findings: Findings = {};
+
+  for (const [language, check] of [
+    ['ts', checkTypeScript],
+    ['python', checkPython],
+  ] as const) {
+    const names = members[language];
+    const { errors } = await check([
+      { file: 'names.md', text: [`\`\`\`${language}`, ...names, '```'].join('\n') },
+    ]);
+    expect(errors.filter((error) => !error.startsWith('names.md:'))).toEqual([]);
+
+    for (const [at, name] of names.entries()) {
+      findings[name] = errors.find((error) => error.startsWith(`names.md:${at + 2} `));
+    }
+  }
+  expectOnlyListedBreaks('methods', findings, 90);
+});
+
+test('the settings, options and fields of its reference still exist', () => {
+  const findings: Findings = {};
+
+  // These pages are generated from the code, and `scripts/reference/reference.test.ts` keeps them current.
+  for (const { file, text } of pages.filter(({ file }) => /\/(settings|options|\w+-file)\.md$/.test(file))) {
+    const current = listSettings(readFileSync(fromRoot(file), 'utf8'));
+    for (const name of listSettings(text)) {
+      findings[`${name} in ${basename(file)}`] = current.includes(name) ? undefined : 'It is gone.';
+    }
+  }
+  expectOnlyListedBreaks('settings', findings, 200);
 });
 
 test('the parser accepts the commands that it shows', async () => {

@@ -13,11 +13,21 @@ export function readPages(folder: string): readonly Page[] {
   return files.map((file) => ({ file, text: readFileSync(join(folder, file), 'utf8') }));
 }
 
-/** Returns the texts of the code blocks in one of these languages. */
-export function listBlocks({ text }: Page, ...languages: readonly string[]): readonly string[] {
-  return [...text.matchAll(/^ *```(\w*)\n(.*?)^ *```$/gms)]
+export interface Block {
+  /** The number of its first line in the page. */
+  readonly line: number;
+  readonly code: string;
+}
+
+/** Returns the code blocks in one of these languages, also those with the title of a tab. */
+export function findBlocks({ text }: Page, ...languages: readonly string[]): readonly Block[] {
+  return [...text.matchAll(/^ *```(\w*)(?: \[.+?\])?\n(.*?)^ *```$/gms)]
     .filter(([, language]) => languages.includes(language!))
-    .map(([, , block]) => block!);
+    .map((match) => ({ line: text.slice(0, match.index).split('\n').length + 1, code: match[2]! }));
+}
+
+export function listBlocks(page: Page, ...languages: readonly string[]): readonly string[] {
+  return findBlocks(page, ...languages).map(({ code }) => code);
 }
 
 /** Saves each block whose first line names its file, in a folder for each page, and returns the paths. */
