@@ -21,8 +21,9 @@ export function chooseTargets(words: readonly string[]): { targets: Target[]; te
     .slice(base === undefined ? 0 : 1)
     .map((file) => relative('.', file).replaceAll(sep, '/'));
   const missing = files.find((file) => !file.endsWith('.ts') || !existsSync(file));
-  if (missing !== undefined)
+  if (missing !== undefined) {
     throw new Error(`${missing} is no TypeScript file. Use: npm run mutate [BASE] [FILES]`);
+  }
 
   const named = files.filter((file) => !isTest(file));
   const targets =
