@@ -296,6 +296,44 @@ describe('a ledger that batches share', () => {
     expect(readHeld()[0]).toBe(500);
   });
 
+  test('gets the slice of a resting batch back, but only when no input runs', async () => {
+    const { first, readHeld } = await openTwo();
+    first.isResting = () => true;
+    const holding = first.open();
+    await first.renew();
+    expect(readHeld()[0]).toBeGreaterThan(0);
+
+    first.close(holding, true);
+    await first.renew();
+    expect(readHeld()[0]).toBeUndefined();
+  });
+
+  test('is not asked without a pause by a batch that waits for another', async () => {
+    const { first } = await openTwo();
+    first.noteInput(tokens(900));
+    const extended = observe(first.extend());
+    await pass(499);
+    expect(extended).toEqual({});
+  });
+
+  test('gets one request at a time, and no call is granted while that is under way', async () => {
+    const ledger = openMemoryLedger().connect('batch');
+    const send = vi.fn(ledger);
+    const budget = await openBudget(limit, { send, isShared: true });
+    await pass(5_000);
+    send.mockClear().mockImplementation((request) => sleep(100).then(() => ledger(request)));
+
+    budget.tick();
+    const waiting = await ask(budget, budget.open(), tokens(1));
+    budget.tick();
+    await pass(99);
+    expect(waiting).toEqual({});
+
+    await pass(400);
+    expect(waiting.value).toMatchObject({ ceiling: tokens(2) });
+    expect(send).toHaveBeenCalledOnce();
+  });
+
   test('keeps the leases of running inputs for their batch', async () => {
     const { first, readHeld } = await openTwo();
     await ask(first, first.open(), tokens(700));

@@ -18,6 +18,7 @@ const failure = (facts: object) => new AmpError('AMP-1407', 'AMP-2703 The budget
 const failedBy = (cause?: FailureCause) => failure({ outcome: 'failed', cause });
 const unknown = (facts = {}) => failure({ outcome: 'unknown', ...facts });
 const notStarted = (kind?: string) => failure({ outcome: 'not-started', kind });
+const tooLarge = new AmpError('AMP-1002', 'Too large.', { outcome: 'not-started' });
 
 function judge(thrown: unknown, facts: Partial<FailureFacts>): string {
   const { change, halt, isOverload, isInDoubt, hasStarted } = judgeFailure(thrown, { ...usual, ...facts });
@@ -59,7 +60,16 @@ test.each<[string, unknown, Partial<FailureFacts>, string]>([
   ['no worker', notStarted(), effects, 'waiting halt:worker free'],
   ['a worker that was lost before the start', notStarted('lost'), effects, 'waiting free'],
   ['an invalid input', notStarted('invalid'), {}, 'failed'],
+  ['an input that is too large', tooLarge, {}, 'failed doubt'],
   ['a denied call', notStarted('denied'), {}, 'failed doubt'],
+  ['a thrown error in a crowd', failedBy(), { isCrowded: true }, 'failed doubt'],
+  ['a thrown error during a cancellation', failedBy(), { isCancelled: true }, 'failed doubt'],
+  [
+    'a second rate limit',
+    failedBy({ fault: 'rate' }),
+    { earlier: { faultAt: 1 } },
+    'waiting halt:service overload',
+  ],
   ['a timeout', unknown(), {}, 'unknown doubt'],
   ['a timeout in a crowd', unknown(), { isCrowded: true }, 'waiting overload'],
   ['a timeout without any worker', unknown(), { isServed: false }, 'waiting halt:worker'],
@@ -76,6 +86,26 @@ test.each<[string, unknown, Partial<FailureFacts>, string]>([
   ['a cancellation after effects', unknown(), { ...effects, isCancelled: true }, 'unknown doubt'],
 ])('%s', (_, thrown, facts, verdict) => {
   expect(judge(thrown, facts)).toBe(verdict);
+});
+
+test.each([
+  [
+    'the class and reason of a thrown error',
+    { reason: 'None left', name: 'OutOfStock' },
+    'OutOfStock: None left',
+  ],
+  ['only the reason of a plain error', { reason: 'None left', name: 'Error' }, 'None left'],
+  ['only the reason of an error of the mesh', { reason: 'None left', name: 'AmpError' }, 'None left'],
+  ['only the reason of an error without a class', { reason: 'None left' }, 'None left'],
+  ['the message of an error without a reason', {}, 'worker-2 has failed.'],
+  ['the message of an unknown outcome', { reason: 'Late', outcome: 'unknown' }, 'worker-2 has failed.'],
+])('a record has %s', (_, facts, error) => {
+  const thrown = new AmpError('AMP-1407', 'worker-2 has failed.', { outcome: 'failed', ...facts });
+  expect(judgeFailure(thrown, usual).change.error).toBe(error);
+});
+
+test('an error of the runner itself fails the input with its message', () => {
+  expect(judgeFailure(new Error('No disk'), usual).change).toEqual({ state: 'failed', error: 'No disk' });
 });
 
 test('a pause quotes the provider, and says when its account starts again', () => {

@@ -7,6 +7,7 @@ beforeEach(() => void vi.setSystemTime(Date.parse('2027-03-30T12:00:00Z')));
 
 const dayMs = 86_400_000;
 const machine = 'did:key:z6MkhaXgBZDvotDkL5257faiztiGiC2QtKLGpbnnEGta2doK';
+const labels = { payer: 'ann', agent: '', run: '' };
 const free = serverOf();
 const daily = serverOf({ per: 'day', person: { tokens: 400 }, total: { tokens: 1_000 } });
 const monthly = serverOf({ per: 'month', total: { tokens: 1_000, cost: 5 } });
@@ -48,8 +49,7 @@ describe('the budgets of a share', () => {
 
   test('count no call that was not made, and return the cost of one that was', async () => {
     const { ledger, readLeft } = openServingMesh().startNode('n0');
-    const reserve = () =>
-      ledger.reserve(daily, { payer: 'ann', agent: '', run: '' }, model, { input: 9, output: 9 });
+    const reserve = () => ledger.reserve(daily, labels, model, { input: 9, output: 9 });
 
     expect([reserve()(), reserve()({ input: 1, output: 2, cost: 7 })]).toEqual([0, 7]);
     expect(await readLeft(daily, 'ann')).toEqual([397, 997]);
@@ -105,6 +105,56 @@ describe('the budgets of a share', () => {
     end();
     await pass(1_000);
     expect(onFatal).toHaveBeenCalledOnce();
+  });
+
+  test('are stored within a second of the first call, also while further calls end', async () => {
+    const { store, ledger } = openServingMesh().startNode('n0');
+    const commit = vi.spyOn(store, 'commit');
+    for (let count = 0; count < 2; count++) {
+      ledger.reserve(daily, labels, model, { input: 9, output: 9 })({ input: 1, output: 2 });
+      await pass(600);
+    }
+    await pass(5_000);
+    expect(commit).toHaveBeenCalledOnce();
+  });
+
+  test('are stored by a machine that stops', async () => {
+    const { startNode } = openServingMesh();
+    const { store, ledger, spend } = startNode('n0');
+    await finish(spend(daily, 'ann', 1));
+    await ledger.handOver();
+
+    const next = startNode('n0', { store });
+    expect(next.ledger.rows.readTotals('2027')).toMatchObject([{ calls: 1 }]);
+    expect(store.scan('model-reservations-1', '', '', 9)).toEqual([]);
+  });
+
+  test('write a reservation only when it changes', () => {
+    const { store, ledger } = openServingMesh().startNode('n0');
+    ledger.reserve(daily, labels, model, { input: 9, output: 9 });
+    const commit = vi.spyOn(store, 'commit');
+    ledger.flush();
+    ledger.flush();
+
+    const written = commit.mock.calls.flatMap(([changes]) => changes);
+    expect(written.filter(({ bucket }) => bucket === 'model-reservations-1')).toHaveLength(1);
+  });
+
+  test('keep the usage of the month over a restart and its first flush', async () => {
+    const { startNode } = openServingMesh();
+    const { store, ledger, spend } = startNode('n0');
+    await finish(spend(monthly, 'ann', 2));
+    ledger.flush();
+
+    const next = startNode('n0', { store });
+    next.ledger.flush();
+    expect(await next.readLeft(monthly, 'ann')).toEqual([800, 4.8]);
+  });
+
+  test('show the personal budget whole to a report without a payer, whatever the payers are called', async () => {
+    const { spend, readLeft } = openServingMesh().startNode('n0');
+    await finish(spend(daily, 'undefined', 1));
+    expect(await readLeft(daily)).toEqual([400, 900]);
   });
 
   test.each([
@@ -172,6 +222,26 @@ describe('the budget of a token', () => {
     expect(keepers.requestCount).toBeLessThan(1_100);
     end(10);
     expect(await finish(spending)).toBe(130);
+  });
+
+  test('hears of the end of a long call within a second, and then gets all back', async () => {
+    const { startNode } = openServingMesh([limitOf(1_000)]);
+    const end = (await finish(startNode('n0').admit(free, 'shop'))) as (written: number) => number;
+    await pass(5_000);
+    end(10);
+    await pass(1_020);
+
+    const { readLeft, admit, ledger } = startNode('n1');
+    expect(await finish(readLeft(free, 'shop'))).toEqual([980]);
+    ledger.want(free, 'shop', { tokens: 980 });
+    await finish(admit(free, 'shop'));
+    expect(ledger.listHeadroom(free, 'shop')).toMatchObject([{ free: 880 }]);
+  });
+
+  test('keeps its slice while calls are stored', async () => {
+    const { ledger, spend } = openServingMesh([limitOf(10_000)]).startNode('n0');
+    await finish(spend(free, 'shop', 1));
+    expect(ledger.listHeadroom(free, 'shop')).toMatchObject([{ free: 495 }]);
   });
 
   test('forfeits what a lost machine held, until that machine returns', async () => {
@@ -253,4 +323,15 @@ test('the budgets of a share outlive a temporary machine', async () => {
   expect(await finish(next.spend(daily, 'ann'))).toBe(100);
   expect(await finish(next.spend(daily, machine))).toBe(400);
   expect(await startNode('n2').readLeft(daily, 'ann')).toEqual([400, 1_000]);
+});
+
+test('a temporary machine counts two shares apart, and a report without a payer leases nothing', async () => {
+  const { startNode } = openServingMesh();
+  const first = startNode('n0', { temporaryName: 'gpu1' });
+  await finish(first.spend(daily, 'ann', 3));
+  await finish(first.ledger.handOver());
+
+  const { readLeft } = startNode('n1', { temporaryName: 'gpu2' });
+  expect(await finish(readLeft(serverOf(daily.budget, 'other'), 'ann'))).toEqual([400, 1_000]);
+  expect(await finish(readLeft(daily))).toEqual([400, 700]);
 });

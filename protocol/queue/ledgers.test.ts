@@ -2,7 +2,7 @@ import { describe, expect, test, vi } from 'vitest';
 import { pass, useFakeTime } from '../../test/harness/fake-time.ts';
 import { askLeader, openMemoryRows } from '../../test/harness/memory-ledgers.ts';
 import type { Slice } from '../budget/slices.ts';
-import { leaseForTask } from './ledgers.ts';
+import { leaseForTask, runAboutSpending } from './ledgers.ts';
 import type { QueueCall } from './queue-call.ts';
 import { QueueRows } from './queue-rows.ts';
 import { QueueStateMachine } from './queue-state.ts';
@@ -49,6 +49,24 @@ describe('replicas', () => {
     expect(spend(rows, 1, terms)).toMatchObject({ state: 'open' });
   });
 
+  test('the daily budget and the one for ever are separate', () => {
+    const rows = openMemoryRows();
+    const periods = ['ever', '2027-03-01', '2027-03-02', 'ever'];
+    expect(periods.map((period, at) => spend(rows, at, { period }))).toMatchObject(
+      ['open', 'open', 'open', 'used-up'].map((state) => ({ state })),
+    );
+  });
+
+  test('a refused call stores nothing, and a report has no answer', () => {
+    const stored = new Map<string, string>();
+    const rows = openMemoryRows(stored);
+    expect(spend(rows, 0, { period: 'ever', known: { calls: 1 } })).toMatchObject({ state: 'used-up' });
+    expect(stored.size).toBe(0);
+
+    const report = { id: idOf(0), period: 'ever', used: { calls: 1 } };
+    expect(askLeader(rows, 'spend', report, { identity: 'writer' }).items).toEqual([]);
+  });
+
   test('an agent without an identity has no ledger', () => {
     expect(() => askLeader(openMemoryRows(), 'spend', { id: idOf(0), period: 'ever' })).toThrow('AMP-1505');
   });
@@ -81,7 +99,13 @@ describe('tasks', () => {
       }
       return { ask, lease, remove, task: book.find(id)! };
     }
-    return { begin, listLedgerRows: () => [...stored.keys()].filter((key) => key.includes('ledger')) };
+    /** As the next leader reads it. */
+    const readStored = (id: string) => book.rows.findStored(id);
+    return {
+      begin,
+      readStored,
+      listLedgerRows: () => [...stored.keys()].filter((key) => key.includes('ledger')),
+    };
   }
 
   test('those of one owner share the ledger that they name', () => {
@@ -100,6 +124,7 @@ describe('tasks', () => {
     expect(lease({ spare: 1 }, 'former')).toEqual({ id: 'first', refused: 'lost' });
     expect(lease({ spare: 1, fencing: 9 })).toEqual({ id: 'first', refused: 'lost' });
     expect(lease({ serial: 0 })).toMatchObject({ serial: 0 });
+    expect(listLedgerRows()).toEqual([]);
     expect(lease({ leaves: true })).toMatchObject({ used: {} });
     expect(listLedgerRows()).toEqual([]);
   });
@@ -117,6 +142,19 @@ describe('tasks', () => {
     expect(second.lease({ needs: limit })).toMatchObject({ ceiling: tokens(600), state: 'last' });
     second.remove();
     expect(listLedgerRows()).toEqual([]);
+  });
+
+  test('the next leader knows how many ledgers a task has', () => {
+    const { begin, readStored } = openQueue();
+    const { lease } = begin('first');
+
+    const counts = [{}, {}, { ledger: 'day' }, { ledger: 'never', leaves: true }, { leaves: true }].map(
+      (terms) => {
+        lease(terms);
+        return readStored('first')?.ledgerCount;
+      },
+    );
+    expect(counts).toEqual([1, 1, 2, 2, 1]);
   });
 
   test('a task has a limited number of ledgers, and may leave one', () => {
@@ -155,6 +193,28 @@ describe('nodes', () => {
       { node: 'n1', ...caller },
     );
     expect(items).toMatchObject([{ ceiling: tokens(left) }]);
+  });
+
+  test('the machines of one person share the ledger of a share, and those of another person do not', () => {
+    const rows = openMemoryRows();
+    const share = { ...shop, server: 'llm' };
+    askLeader(rows, 'serve', { ...share, used: tokens(300) }, personal('n1', 'dana'));
+
+    const slices = [personal('n2', 'dana'), personal('n3', 'erik')].map(
+      (caller) => askLeader(rows, 'serve', { ...share, spare: 1 }, caller).items[0],
+    );
+    expect(slices).toMatchObject([{ ceiling: tokens(700) }, { ceiling: limit }]);
+  });
+
+  test('a read stores nothing', () => {
+    const stored = new Map<string, string>();
+    askLeader(openMemoryRows(stored), 'serve', { ...shop, serial: 0 });
+    expect(stored.size).toBe(0);
+  });
+
+  test('a request about a queue is left to its queue', () => {
+    const call = { request: { do: 'add' }, isNodeOperator: false } as QueueCall;
+    expect(runAboutSpending(openMemoryRows(), call, 0)).toBeUndefined();
   });
 
   test.each([
