@@ -335,3 +335,30 @@ test('a temporary machine counts two shares apart, and a report without a payer 
   expect(await finish(readLeft(serverOf(daily.budget, 'other'), 'ann'))).toEqual([400, 1_000]);
   expect(await finish(readLeft(daily))).toEqual([400, 700]);
 });
+
+describe('a call that runs over midnight', () => {
+  test('leaves the next day its budget, and no more', async () => {
+    vi.setSystemTime(Date.parse('2027-03-30T23:59:00Z'));
+    const { admit, readLeft } = openServingMesh().startNode('n0');
+    const end = (await admit(daily, 'ann')) as () => number;
+    await pass(120_000);
+    expect(await readLeft(daily, 'ann')).toEqual([400, 1_000]);
+
+    end();
+    expect(await readLeft(daily, 'ann')).toEqual([400, 1_000]);
+  });
+
+  test('at the end of a month is reported once, and the keepers then hear no more', async () => {
+    vi.setSystemTime(Date.parse('2027-03-31T23:59:00Z'));
+    const { startNode, keepers } = openServingMesh([limitOf(1_000)]);
+    const { admit, ledger } = startNode('n0');
+    const end = (await finish(admit(free, 'shop'))) as (written: number) => number;
+    await pass(120_000);
+    ledger.flush();
+
+    keepers.requestCount = 0;
+    end(10);
+    await pass(60_000);
+    expect(keepers.requestCount).toBe(1);
+  });
+});
