@@ -244,6 +244,27 @@ describe('the budget of a token', () => {
     expect(ledger.listHeadroom(free, 'shop')).toMatchObject([{ free: 495 }]);
   });
 
+  test('is read once a second, also if calls are stored in between', async () => {
+    const { startNode, keepers } = openServingMesh([limitOf(1_000)]);
+    const { ledger, readLeft } = startNode('n0');
+    await finish(readLeft(free, 'shop'));
+    ledger.flush();
+    await finish(readLeft(free, 'shop'));
+    expect(keepers.requestCount).toBe(1);
+  });
+
+  test('is not held by a machine that only reports what it has spent before', async () => {
+    const { startNode } = openServingMesh([limitOf(1_000)]);
+    const first = startNode('n0');
+    await finish(first.spend(free, 'shop', 1));
+    await finish(first.ledger.handOver());
+
+    const { ledger } = startNode('n0', { store: first.store });
+    await ledger.begin(free);
+    await pass(1_500);
+    expect(ledger.listHeadroom(free, 'shop')).toMatchObject([{ free: 0 }]);
+  });
+
   test('forfeits what a lost machine held, until that machine returns', async () => {
     const { startNode, connect } = openServingMesh([limitOf(1_100)]);
     const askKeepers = vi.fn(connect('n0'));
@@ -334,6 +355,22 @@ test('a temporary machine counts two shares apart, and a report without a payer 
   const { readLeft } = startNode('n1', { temporaryName: 'gpu2' });
   expect(await finish(readLeft(serverOf(daily.budget, 'other'), 'ann'))).toEqual([400, 1_000]);
   expect(await finish(readLeft(daily))).toEqual([400, 700]);
+});
+
+test('a temporary machine uploads its earlier usage once, however many servers it shares', async () => {
+  const { startNode, keepers } = openServingMesh();
+  const first = startNode('n0');
+  await finish(first.spend(free, 'ann', 1));
+  first.ledger.flush();
+
+  const { ledger } = startNode('n0', { store: first.store, temporaryName: 'gpu1' });
+  const counts = [];
+  for (const server of [free, serverOf(undefined, 'other')]) {
+    await finish(ledger.begin(server));
+    await pass(60_000);
+    counts.push(keepers.requestCount);
+  }
+  expect(counts).toEqual([1, 1]);
 });
 
 describe('a call that runs over midnight', () => {
