@@ -370,7 +370,8 @@ test('a temporary machine uploads its earlier usage once, however many servers i
     await pass(60_000);
     counts.push(keepers.requestCount);
   }
-  expect(counts).toEqual([1, 1]);
+  // One request for each level of detail.
+  expect(counts).toEqual([2, 2]);
 });
 
 describe('a call that runs over midnight', () => {

@@ -7,6 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { startVitest } from 'vitest/node';
+import { printableLine } from '../../protocol/formatting/printable.ts';
 import { chooseTargets } from './choose-targets.ts';
 import { instrument, type Mutant } from './instrument.ts';
 import { readVerdicts, runFolderVariable, sourcesFile, type Verdict } from './verdicts.ts';
@@ -22,9 +23,9 @@ for (const { file, hasLine } of targets) {
 }
 
 if (mutants.length === 0) {
-  console.log('These lines have no mutants.');
+  print('These lines have no mutants.');
 } else {
-  console.log(`${mutants.length} mutants. Tests: ${testFiles.join(' ') || 'none'}`);
+  print(`${mutants.length} mutants. Tests: ${testFiles.join(' ') || 'none'}`);
   report(testFiles.length > 0 ? await runTests() : new Map());
 }
 
@@ -54,7 +55,7 @@ async function runTests(): Promise<ReadonlyMap<number, Verdict>> {
       test.result().errors!.map(({ message }) => `${test.fullName}: ${message}`),
     );
     for (const failure of [...module.errors().map(({ message }) => message), ...failures]) {
-      console.error(`${module.relativeModuleId} fails without a mutant. ${failure}`);
+      console.error(printableLine(`${module.relativeModuleId} fails without a mutant. ${failure}`));
       process.exitCode = 1;
     }
   }
@@ -64,12 +65,16 @@ async function runTests(): Promise<ReadonlyMap<number, Verdict>> {
 function report(verdicts: ReadonlyMap<number, Verdict>): void {
   for (const { id, file, line, change } of mutants) {
     const verdict = verdicts.get(id) ?? 'unreached';
-    if (verdict !== 'noticed') console.log(`${file}:${line} ${verdict}: ${change}`);
+    if (verdict !== 'noticed') print(`${file}:${line} ${verdict}: ${change}`);
   }
 
-  console.log();
+  print('');
   for (const [file, own] of Map.groupBy(mutants, (mutant) => mutant.file)) {
     const count = own.filter(({ id }) => verdicts.get(id) === 'noticed').length;
-    console.log(`${file}: ${count} of ${own.length} noticed (${Math.floor((100 * count) / own.length)} %)`);
+    print(`${file}: ${count} of ${own.length} noticed (${Math.floor((100 * count) / own.length)} %)`);
   }
+}
+
+function print(line: string): void {
+  console.log(printableLine(line));
 }
