@@ -159,7 +159,7 @@ test.runIf(isLong)(
   async () => {
     const empty = join(folder, 'empty');
     mkdirSync(empty);
-    await run('npm', ['install', '--prefer-offline', `git+file://${root}`], empty);
+    await run('npm', ['install', '--prefer-offline', '--allow-git=all', `git+file://${root}`], empty);
     await expectJob(empty);
   },
   600_000,
@@ -176,7 +176,16 @@ test.runIf(isLong).each(['the packed file', 'a git URL'])(
   async (source) => {
     const prefix = mkdtempSync(join(folder, 'global-'));
     const from = source === 'a git URL' ? `git+file://${root}` : globSync(join(folder, '*.tgz'))[0]!;
-    const install = ['install', '--global', '--prefer-offline', '--loglevel=warn', '--prefix', prefix, from];
+    const install = [
+      'install',
+      '--global',
+      '--prefer-offline',
+      '--allow-git=all',
+      '--loglevel=warn',
+      '--prefix',
+      prefix,
+      from,
+    ];
     expect(await run('sh', ['-c', 'npm "$@" 2>&1', 'sh', ...install], folder)).not.toContain(
       'TAR_ENTRY_ERROR',
     );

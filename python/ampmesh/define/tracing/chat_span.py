@@ -56,7 +56,8 @@ def note_chat_usage(span: NoSpan, model: str, used: Message, usage: Message | No
         attributes |= {"gen_ai.usage.input_tokens": tokens - output, "gen_ai.usage.output_tokens": output}
     if usage:
         attributes["gen_ai.usage.cache_read.input_tokens"] = usage["cacheRead"] or None
-        attributes["gen_ai.usage.cache_creation.input_tokens"] = usage["cacheWrite"] + usage["cacheWriteLong"] or None
+        attributes["gen_ai.usage.cache_write.input_tokens"] = usage["cacheWrite"] + usage["cacheWriteLong"] or None
+        attributes["gen_ai.usage.reasoning.output_tokens"] = usage.get("reasoning") or None
     span.set(attributes)
 
 
