@@ -71,7 +71,11 @@ export function ComparePage({ now, query }: { readonly now: ShownNow; readonly q
       div('row', boxes),
       div(
         'row fields',
-        tag('label')('grow', small('Column with the right answers'), tag('select')(bind('expect', 'value'), columns)),
+        tag('label')(
+          'grow',
+          small('Column with the right answers'),
+          tag('select')(bind('expect', 'value'), columns),
+        ),
         labelled('Field of the output (optional)', bind('field')),
         labelled('Column with each row’s id (optional)', bind('by')),
         labelled('Batch with a judge’s verdicts (optional)', bind('verdicts')),
