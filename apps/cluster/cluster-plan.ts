@@ -1,7 +1,7 @@
 /** What a cluster's head stores, what it sends to each host, and what a host reports. */
 
 import { existsSync, globSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import * as z from 'zod';
 import { findJobCluster } from '../../migrations/apps/slurm-job.ts';
 import { machineName, sharedFolder, writePrivateFile } from '../../node/internal.ts';
@@ -63,10 +63,13 @@ const planSchema = z.object({
   /** How many further jobs may follow the first, and how many have. */
   resubmit: z.int().optional(),
   resubmitted: z.int().optional(),
-  /** Those of the job's agents, as far as the head could load them. */
+  /** Those of its agents, as far as the head could load them. */
   skills: z.array(plannedSkillSchema).readonly().optional(),
+  /** The bundle of `agents`, and its names, such as `skill discuss`. SSH hosts that are down have none. */
+  code: z.object({ sha256: z.string(), names: words }).optional(),
 });
 export type ClusterPlan = z.infer<typeof planSchema>;
+export type NamedPlan = ClusterPlan & { readonly name: string };
 
 /** It holds secrets, so it travels through stdin or in a file that only this user can read. */
 export const hostOrderSchema = z.object({
@@ -133,11 +136,20 @@ export function clusterFolder(name: string): string {
   return join(sharedFolder(), 'clusters', `${machineName()}-${name}`);
 }
 
+export const nameCluster = (folder: string) => basename(folder).slice(`${machineName()}-`.length);
+
 /** The plans of all clusters that this machine heads. */
-export function listPlans(): ClusterPlan[] {
+export function listPlans(): NamedPlan[] {
   const cwd = join(sharedFolder(), 'clusters');
-  return globSync(`${machineName()}-*`, { cwd }).flatMap((name) => readPlan(join(cwd, name)) ?? []);
+  return globSync(`${machineName()}-*`, { cwd }).flatMap((folder) => {
+    const plan = readPlan(join(cwd, folder));
+    return plan === undefined ? [] : { ...plan, name: nameCluster(folder) };
+  });
 }
+
+/** The command with which a user acts on this cluster, in quotes. */
+export const quoteCommand = (action: string, cluster: string) =>
+  `"ampmesh cluster ${action}${cluster === 'default' ? '' : ` --name ${cluster}`}"`;
 
 export function readPlan(folder: string): ClusterPlan | undefined {
   const file = join(folder, 'plan.json');

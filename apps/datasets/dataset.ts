@@ -28,6 +28,8 @@ export interface DatasetInit {
   readonly format?: DataFormat | undefined;
   /** For text that is not Unicode. @default detected from its start */
   readonly encoding?: string | undefined;
+  /** Refuses text whose encoding is an uncertain guess, for a caller who has the flag `--encoding`. */
+  readonly refusesGuess?: boolean;
   /** The columns that the caller needs. They identify the header and the sheet. */
   readonly wanted?: readonly string[] | undefined;
   /** Gets a sentence for everything that is left out or assumed. */

@@ -154,6 +154,7 @@ test.each([
   ['a.json', '[{"zip":"1","unitPrice":2}, {"zip"', true, /not JSON/],
   ['a.jsonl.gz', gzipSync(manyLines).subarray(0, -20), true, /cannot be read/],
   ['a.jsonl.zst', zstdCompressSync(manyLines).subarray(0, -20), true, /cannot be read/],
+  ['a.csv', Buffer.from('q\nGröße 1 × 3\n', 'latin1'), false, /cannot be detected.*--encoding windows-1252/s],
   ['a.txt', Buffer.from(`${manyLines}Gr\xf6\xdfe\n`, 'latin1'), false, /Line 40001 .*not UTF-8/],
   ['a.txt', gzipSync('a'), false, /no text/],
   ['a.parquet', 'PAR1\0\0\0\0PAR1', true, /as Parquet/],

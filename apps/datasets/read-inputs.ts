@@ -43,6 +43,7 @@ export async function* readInputs(
   const dataset = await openDataset(path, {
     ...init,
     wanted,
+    refusesGuess: true,
     isJson: schema !== undefined || named.length > 0,
   });
 

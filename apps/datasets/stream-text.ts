@@ -64,7 +64,8 @@ export async function streamText(
 /** Decodes the next chunk. A call without a chunk ends the text. */
 type Decode = (chunk?: Uint8Array) => string;
 
-function findEncoding(name: string, head: Buffer, { encoding: stated, onNote }: DatasetInit): string {
+function findEncoding(name: string, head: Buffer, init: DatasetInit): string {
+  const { encoding: stated, refusesGuess, onNote } = init;
   // A cut through a character would look like another encoding. No byte of one is below 0x80 in UTF-8.
   const end = head.length < startBytes ? head.length : head.findLastIndex((byte) => byte < 0x80) + 1;
   const sample = head.subarray(0, end);
@@ -72,6 +73,12 @@ function findEncoding(name: string, head: Buffer, { encoding: stated, onNote }: 
 
   if (stated !== undefined && decoded.text.length === sample.length) return stated;
   if (stated === undefined && !decoded.encoding.startsWith('utf-')) {
+    if (refusesGuess && decoded.notes.length > 0) {
+      refuse(
+        `${name} is not UTF-8, and its encoding cannot be detected reliably.`,
+        'Save it as UTF-8, or state its encoding, such as --encoding windows-1252 for Excel in Western Europe and America.',
+      );
+    }
     onNote(`${name} is not UTF-8, and is read as ${decoded.encoding}. If that is wrong, state its encoding.`);
   }
   return decoded.encoding;

@@ -1,7 +1,10 @@
 /** Admits a cluster's hosts for the user's deployments, and deploys `--agents` to them. */
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { ClusterPlan, HostHealth } from '../../apps/cluster/cluster-plan.ts';
+import { refuseOtherClusters, refuseTakenNames } from '../../apps/cluster/check-names.ts';
+import { type ClusterPlan, type HostHealth, listPlans } from '../../apps/cluster/cluster-plan.ts';
+import type { LoadedSkills } from '../../apps/cluster/planned-skills.ts';
+import type { Guards } from '../../apps/deploy/plan/plan.ts';
 import { reasonOf } from '../../client/connection/index.ts';
 import { writePrivateFile } from '../../node/local/private-file.ts';
 import { asDeployer, toName } from '../deploy/as-deployer.ts';
@@ -34,21 +37,34 @@ export async function issueClusterPass(folder: string, cluster: string): Promise
 }
 
 /**
- * Checks and packs the agents, and returns a function that deploys them. That adds the result to the hosts' reports.
+ * Checks and packs the agents, and returns their code and a function that deploys them. That adds the result to the hosts' reports.
  * @throws AmpError AMP-1501, AMP-1502
  */
 export async function prepareClusterDeployment(
   { agents, env, slurm }: ClusterPlan,
   cluster: string,
-  flags: { readonly json?: boolean },
+  loaded: LoadedSkills,
+  flags: { readonly json?: boolean; readonly shareNames?: boolean },
 ) {
   const name = nameOf(cluster);
   // As on hosts that have the folder, the agents start before their model servers do.
   const options = { ...flags, name, label: name, replicas: 'all', env, skipsModels: true };
-  const publish = await prepareDeployment([agents!], options);
-  return (reports: readonly HostHealth[]): Promise<readonly HostHealth[]> =>
+  const { bundle, publish } = await prepareDeployment([agents!], options);
+
+  const code = { sha256: bundle.sha256, names: loaded.names };
+  const others = listPlans().filter((other) => other.name !== cluster);
+  if (!flags.shareNames) refuseOtherClusters(code, others);
+
+  /** The hosts check only the names that this machine could not load. */
+  function reviewNames(all: Guards['takenNames'], sameCode: readonly string[]) {
+    const taken = all.filter(({ by, isAgent }) => isAgent || !sameCode.includes(by));
+    refuseTakenNames(code, taken);
+    return loaded.problem === undefined ? [] : taken;
+  }
+
+  const deploy = (reports: readonly HostHealth[]): Promise<readonly HostHealth[]> =>
     asDeployer({ json: true }, async (deployer) => {
-      const { plan } = await publish(deployer);
+      const { plan } = await publish(deployer, reviewNames);
       // A Slurm job may wait in its queue for days.
       if (slurm !== undefined) return reports;
       const { rejected, replicas } = await awaitRollout(deployer.survey, plan, name, flags);
@@ -66,4 +82,6 @@ export async function prepareClusterDeployment(
         return { ...health, parts, faults: [...health.faults, ...faults] };
       });
     });
+
+  return { code, deploy };
 }

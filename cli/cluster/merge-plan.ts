@@ -18,6 +18,7 @@ export type UpFlags = ClusterFlags &
     /** False with `--no-serve`. */
     readonly serve?: string | false;
     readonly unconfined?: boolean;
+    readonly shareNames?: boolean;
     readonly open?: boolean;
     readonly label: readonly string[];
   };
@@ -92,8 +93,13 @@ function checkFlags(hosts: readonly string[], flags: UpFlags): void {
 
 function checkCombination(plan: ClusterPlan, flags: UpFlags): void {
   const isSlurm = plan.slurm !== undefined;
-  if (plan.hosts.length > 0 === isSlurm) {
-    throw refuse('A cluster has either SSH hosts or --slurm COUNT. For a second cluster, give --name.');
+  if (plan.hosts.length === 0 && !isSlurm) {
+    throw refuse(
+      `The cluster "${flags.name}" has no machines yet. Give SSH hosts or --slurm COUNT, and its other flags, such as --agents. It takes none from another cluster.`,
+    );
+  }
+  if (plan.hosts.length > 0 && isSlurm) {
+    throw refuse('A cluster has either SSH hosts or --slurm COUNT. For a second cluster, give a new --name.');
   }
   if (isSlurm && (plan.install || flags.batch !== undefined)) {
     throw refuse('--install and --batch are for SSH hosts.');

@@ -1,6 +1,6 @@
 /** What the commands of `ampmesh cluster` share on the head. */
 import type { Operator } from '../../apps/cluster/cluster-members.ts';
-import { clusterFolder, readPlan } from '../../apps/cluster/cluster-plan.ts';
+import { clusterFolder, quoteCommand, readPlan } from '../../apps/cluster/cluster-plan.ts';
 import { ClusterJob } from '../../apps/cluster/slurm/cluster-job.ts';
 import { Slurm } from '../../apps/cluster/slurm/slurm.ts';
 import { AmpError } from '../../protocol/errors.ts';
@@ -25,7 +25,7 @@ export function openPlan({ name }: ClusterFlags) {
   const folder = clusterFolder(name);
   const plan = readPlan(folder);
   if (plan === undefined) {
-    throw refuse(`This machine has no cluster "${name}". "ampmesh cluster up" starts one.`);
+    throw refuse(`This machine has no cluster "${name}". ${quoteCommand('up', name)} starts one.`);
   }
   return { folder, plan };
 }

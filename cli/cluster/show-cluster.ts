@@ -5,6 +5,9 @@ import {
   type ClusterPlan,
   clusterFolder,
   type HostHealth,
+  listPlans,
+  quoteCommand,
+  quoteForShell,
   readPlan,
 } from '../../apps/cluster/cluster-plan.ts';
 import { countResubmissions } from '../../apps/cluster/slurm/cluster-job.ts';
@@ -14,7 +17,7 @@ import {
   describeResubmissions,
 } from '../../apps/cluster/slurm/describe-job.ts';
 import { JobFolder } from '../../apps/cluster/slurm/job-folder.ts';
-import { Slurm } from '../../apps/cluster/slurm/slurm.ts';
+import { Slurm, type SlurmJob } from '../../apps/cluster/slurm/slurm.ts';
 import { askHosts } from '../../apps/cluster/ssh/ssh-hosts.ts';
 import { listLocalNodes } from '../../node/local/local-nodes.ts';
 import { printableLine } from '../../protocol/formatting/printable.ts';
@@ -31,7 +34,9 @@ export async function showCluster(flags: ClusterFlags): Promise<void> {
   const { folder, plan } = openPlan(flags);
   if (plan.slurm !== undefined) return showJob(new JobFolder(folder), plan, flags);
   if (plan.hosts.length === 0) {
-    throw refuse(`The cluster "${flags.name}" has no hosts. "ampmesh cluster up HOST" adds one.`);
+    throw refuse(
+      `The cluster "${flags.name}" has no hosts. ${quoteCommand('up HOST', flags.name)} adds one.`,
+    );
   }
 
   const reports = (await askHosts(plan, 'status')).map(({ health }) => health);
@@ -57,7 +62,9 @@ async function showJob(folder: JobFolder, plan: ClusterPlan, flags: ClusterFlags
   };
   if (flags.json !== true) {
     print(describeOpenJob(job.id, found), ...[describeResubmissions(plan) ?? []].flat());
+    if (reason === 'Resources') await printRunningClusters(slurm, job);
   }
+  await warnOfMissingGpus(plan, job, flags);
   if (state !== 'RUNNING') {
     process.exitCode = exitCodes.failure;
     if (flags.json === true) print(json({ ok: false, ...facts, hosts: [] }));
@@ -75,6 +82,30 @@ async function showJob(folder: JobFolder, plan: ClusterPlan, flags: ClusterFlags
   if (flags.json !== true) print(`The job's output is in ${folder.logFile}.`);
 }
 
+/** A server such as llama-server also runs without a GPU, and then only looks slow. */
+export async function warnOfMissingGpus(
+  { serve, gpus, sbatch }: ClusterPlan,
+  job: SlurmJob,
+  { name }: ClusterFlags,
+): Promise<void> {
+  if (serve === undefined || gpus === 0 || (await new Slurm().asksForGpus(job))) return;
+
+  const options = ['--gpus-per-node', gpus ?? 1, sbatch ?? []].flat().join(' ');
+  note(
+    `Warning: this job asks for no GPUs. To give its servers some, run ${quoteCommand('down', name)}, and then ${quoteCommand('up', name)} with --sbatch ${quoteForShell(options)}. For servers on CPUs, add --gpus 0.`,
+  );
+}
+
+async function printRunningClusters(slurm: Slurm, pending: SlurmJob): Promise<void> {
+  for (const { name, job } of listPlans()) {
+    if (job === undefined || job.id === pending.id || job.cluster !== pending.cluster) continue;
+
+    const { state, nodes } = await slurm.readState(job);
+    if (state !== 'RUNNING') continue;
+    print(`Your cluster "${name}" holds ${nodes}. ${quoteCommand('down', name)} releases them.`);
+  }
+}
+
 /** An end is no fault, unless a task has ended with one. */
 function showEndedJob(folder: JobFolder, plan: ClusterPlan, flags: ClusterFlags): void {
   const reports = plan.ended === undefined ? [] : folder.readReports();
@@ -85,7 +116,7 @@ function showEndedJob(folder: JobFolder, plan: ClusterPlan, flags: ClusterFlags)
     const facts = { id: plan.ended?.id, reason: plan.ended?.state, resubmissions: countResubmissions(plan) };
     return print(json({ ok: false, job: 'ENDED', ...facts, hosts: failed }));
   }
-  print(describeEndedJob(plan, reports));
+  print(describeEndedJob(plan, reports, flags.name));
   printGrouped('FAULT', failed, ({ faults }) => faults);
   const lastLine =
     plan.ended?.state === 'FAILED' && failed.length === 0 ? folder.readLastLogLine() : undefined;

@@ -8,10 +8,11 @@ import {
   type HostHealth,
   type HostOrder,
   type PlannedSkill,
+  quoteCommand,
   readPlan,
   savePlan,
 } from '../../apps/cluster/cluster-plan.ts';
-import { loadSkills } from '../../apps/cluster/planned-skills.ts';
+import { type LoadedSkills, loadSkills } from '../../apps/cluster/planned-skills.ts';
 import { JobFolder } from '../../apps/cluster/slurm/job-folder.ts';
 import { Slurm } from '../../apps/cluster/slurm/slurm.ts';
 import { listHosts } from '../../apps/cluster/ssh/host-list.ts';
@@ -39,6 +40,7 @@ import { limitHosts, listCommonLabels } from './limit-hosts.ts';
 import { mergePlan, type UpFlags } from './merge-plan.ts';
 import { openJob, operator, refuse, startWatching, stopWatching } from './open-cluster.ts';
 import { printHosts } from './print-hosts.ts';
+import { warnOfMissingGpus } from './show-cluster.ts';
 
 interface ClusterStart {
   readonly folder: string;
@@ -47,7 +49,7 @@ interface ClusterStart {
   readonly flags: UpFlags;
   /** Further terms of the hosts' invitation. */
   readonly terms: object;
-  readonly deploy: Awaited<ReturnType<typeof prepareClusterDeployment>> | undefined;
+  readonly deploy: Awaited<ReturnType<typeof prepareClusterDeployment>>['deploy'] | undefined;
   writeOrder(invitation: CreatedInvitation): HostOrder;
 }
 
@@ -56,9 +58,13 @@ const dayMs = 86_400_000;
 export async function startCluster(hosts: readonly string[], flags: UpFlags): Promise<void> {
   const folder = clusterFolder(flags.name);
   const before = readPlan(folder);
-  const { plan, profile } = await choosePlan(folder, before, listHosts(hosts, flags.hostFile), flags);
-  const env = readVariables(plan, profile);
-  const deploy = plan.isDeployed ? await prepareClusterDeployment(plan, flags.name, flags) : undefined;
+  const { plan: chosen, profile } = await choosePlan(folder, before, listHosts(hosts, flags.hostFile), flags);
+  const env = readVariables(chosen, profile);
+  const loaded = await loadAgents(chosen);
+  const prepared = chosen.isDeployed
+    ? await prepareClusterDeployment(chosen, flags.name, loaded, flags)
+    : undefined;
+  const plan = { ...chosen, skills: await listSkills(chosen, loaded), code: prepared?.code };
   if (before?.slurm !== undefined) await closeEndedJob(folder, flags);
 
   const facts = await findJoinFacts({ json: true });
@@ -88,7 +94,7 @@ export async function startCluster(hosts: readonly string[], flags: UpFlags): Pr
     },
   });
 
-  const start = { folder, plan, before, flags, terms, deploy, writeOrder };
+  const start = { folder, plan, before, flags, terms, deploy: prepared?.deploy, writeOrder };
   if (plan.slurm !== undefined) return submitJob(start);
 
   const changedFlags = await startOverSsh(start);
@@ -151,7 +157,7 @@ async function closeEndedJob(folder: string, { name }: UpFlags): Promise<void> {
     const { job } = readPlan(folder)!;
     if (job !== undefined && !(await new Slurm().readState(job)).hasEnded) {
       throw refuse(
-        `The Slurm job ${job.id} has not ended. Run "ampmesh cluster down", or give a new --name.`,
+        `The Slurm job ${job.id} has not ended. Run ${quoteCommand('down', name)}, or give a new --name.`,
       );
     }
   } catch (error) {
@@ -162,7 +168,6 @@ async function closeEndedJob(folder: string, { name }: UpFlags): Promise<void> {
 }
 
 async function submitJob({ folder, plan, flags, terms, deploy, writeOrder }: ClusterStart): Promise<void> {
-  const skills = await listSkills(plan);
   await deploy?.([]);
 
   const files = new JobFolder(folder);
@@ -172,31 +177,41 @@ async function submitJob({ folder, plan, flags, terms, deploy, writeOrder }: Clu
     plan.resubmit ? process.env : Object.fromEntries(Object.entries(process.env).filter(isForSlurm)),
   );
   const { job } = await openJob(folder)
-    .submit({ ...plan, skills }, flags.name, writeOrder, terms)
+    .submit(plan, flags.name, writeOrder, terms)
     .catch((error: unknown) => {
       files.deleteSecrets();
       throw error;
     });
 
   await startWatching(folder, flags.name);
-  const status = `ampmesh cluster status${toNameFlag(flags)}`;
   print(
     flags.json === true
       ? json({ job: job!.id })
-      : `Submitted the Slurm job ${job!.id}. "${status}" shows its state.`,
+      : `Submitted the Slurm job ${job!.id}. ${quoteCommand('status', flags.name)} shows its state.`,
   );
+  await warnOfMissingGpus(plan, job!, flags);
 }
 
-async function listSkills({ agents, add }: ClusterPlan): Promise<readonly PlannedSkill[]> {
-  const own =
-    agents === undefined ? [] : findEntries([agents]).entries.map((entry) => resolve(agents, entry));
-  const { skills, problem } = await loadSkills([...own, ...add.filter(isAgentFile)], agents ?? '.');
+function loadAgents({ agents, isDeployed, slurm }: ClusterPlan): Promise<LoadedSkills> {
+  const isNeeded = agents !== undefined && (isDeployed || slurm !== undefined);
+  const files = isNeeded ? findEntries([agents]).entries.map((entry) => resolve(agents, entry)) : [];
+  return loadSkills(files, agents ?? '.');
+}
+
+async function listSkills(
+  { agents, add, slurm }: ClusterPlan,
+  own: LoadedSkills,
+): Promise<readonly PlannedSkill[]> {
+  if (slurm === undefined) return own.skills;
+
+  const added = await loadSkills(add.filter(isAgentFile), agents ?? '.');
+  const problem = own.problem ?? added.problem;
   if (problem !== undefined) {
     note(
       `Warning: the agents do not load on this machine, so a batch can be started only once they run. ${oneLine(problem, 500)}`,
     );
   }
-  return skills;
+  return [...own.skills, ...added.skills];
 }
 
 /** Returns the flags for another attempt, if the hosts have shown that one is needed. */
@@ -233,7 +248,7 @@ async function startOverSsh(start: ClusterStart): Promise<UpFlags | undefined> {
 
   const lost = reports.find(({ host, isSkipped }) => !isSkipped && unreached.includes(host));
   if (lost !== undefined && flags.json !== true) {
-    note(`To take a host out of the cluster, run: ampmesh cluster down ${lost.host}${toNameFlag(flags)}`);
+    note(`To take a host out of the cluster, run ${quoteCommand(`down ${lost.host}`, flags.name)}.`);
   }
 
   let shown: readonly HostHealth[] = reports;
@@ -256,5 +271,3 @@ async function askToUnconfine(reports: readonly HostHealth[], flags: UpFlags): P
     `bubblewrap does not work on ${foldNames(hosts, Infinity)}, so deployed code could read ampmesh's keys and other parts' secrets. Run it unconfined on all hosts?`,
   );
 }
-
-const toNameFlag = ({ name }: UpFlags) => (name === 'default' ? '' : ` --name ${name}`);

@@ -1,5 +1,5 @@
 /** `ampmesh cluster down`. */
-import { savePlan } from '../../apps/cluster/cluster-plan.ts';
+import { quoteCommand, savePlan } from '../../apps/cluster/cluster-plan.ts';
 import { listHosts } from '../../apps/cluster/ssh/host-list.ts';
 import { askHosts } from '../../apps/cluster/ssh/ssh-hosts.ts';
 import { exitCodes } from '../terminal/exit.ts';
@@ -22,8 +22,9 @@ export async function stopCluster(words: readonly string[], flags: ClusterFlags)
   const faults = reports.flatMap(({ host, faults }) => faults.map((fault) => `${host}: ${fault}`));
   const removed = isWhole ? unreached : named;
   const without = (all: readonly string[]) => all.filter((host) => !removed.includes(host));
-  if (removed.length > 0) {
-    savePlan(folder, { ...plan, hosts: without(plan.hosts), unreached: without(unreached) });
+  if (plan.slurm === undefined) {
+    const code = isWhole ? undefined : plan.code;
+    savePlan(folder, { ...plan, hosts: without(plan.hosts), unreached: without(unreached), code });
   }
   if (plan.slurm !== undefined && isWhole) {
     await stopWatching(folder);
@@ -42,5 +43,5 @@ export async function stopCluster(words: readonly string[], flags: ClusterFlags)
     print(`No longer in the cluster: ${removed.join(', ')}${isWhole ? ', never reached' : ''}.`);
   }
   if (faults.length > 0) return print(...faults.map((fault) => `NOT STOPPED  ${fault}`));
-  if (isWhole) print('The cluster has stopped. "ampmesh cluster up" starts it again.');
+  if (isWhole) print(`The cluster has stopped. ${quoteCommand('up', flags.name)} starts it again.`);
 }

@@ -77,6 +77,10 @@ See docs/cluster.md and docs/fleet.md.
     )
     .option('--agents <folder>', 'run the TypeScript, Python or YAML agents of this folder on each host')
     .option(
+      '--share-names',
+      'in this run, allow agents and skills whose names other running code has. Both then share the work',
+    )
+    .option(
       '--add <path>',
       'on each host, share this folder or run this agent file. You can repeat this flag',
       collect,

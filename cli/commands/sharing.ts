@@ -127,14 +127,14 @@ async function listModels(flags: NodeChoice): Promise<void> {
         .join(', '),
     ],
   );
-  print(table(['model', 'machine', 'abilities', 'window', 'calls', 'notes'], rows));
+  print(table(['model', 'machine', 'abilities', 'window', 'busy slots', 'notes'], rows));
   const [best] = rankChatModels(all.filter(({ mayCall, isDown }) => mayCall && !isDown));
   for (const machine of new Set(models.filter(({ isDown }) => isDown).map((model) => model.machine))) {
     note(`Start the model server on ${machine}. Its models return by themselves.`);
   }
   if (best !== undefined) {
     note(
-      `Without an LLM agent, "ampmesh ask" uses ${best.name}, until a trial or ratings show which model is best.`,
+      `"ampmesh ask" uses ${best.name} if no LLM agent runs. "ampmesh trial" and "ampmesh rate" can change that choice.`,
     );
   }
   note(`OpenAI clients use ${node.httpUrl}/v1, with a token as the API key.`);

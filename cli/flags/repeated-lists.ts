@@ -1,25 +1,46 @@
-/** A flag that takes a list may also be repeated. Commander would keep only its last value. */
-import type { Command, Option } from 'commander';
+/** The values of a repeated list flag add up, and any other flag has one value. Commander would keep only the last. */
+import { type Command, InvalidArgumentError, type Option } from 'commander';
 
 /** The name of its value declares a flag a list. */
-const listValue = /<(?:names|people|kinds|fields|labels|limits|rights|mechanisms|seeds)>$/;
+const listValue =
+  /<(?:names|people|kinds|fields|labels|limits|rights|mechanisms|seeds|columns|machines|list)>$/;
 const otherLists = ['--approve <rule>', '--needs <what>', '--status <status>', '--type <type>'];
 /** Values of `--approve` that cannot be part of a list. */
 const approvalRules = ['writes', 'all', 'none'];
 
-/** `--node` and `--agent` are lists only in the commands whose help says so. */
-const isList = ({ flags, description }: Option) =>
-  listValue.test(flags) || otherLists.includes(flags) || /\bcommas\b/.test(description);
+function isList({ flags, description, argChoices, parseArg }: Option): boolean {
+  if (argChoices !== undefined) return false;
+  if (listValue.test(flags) || otherLists.includes(flags)) return true;
+  // `--node` and `--agent` are lists only in the commands whose help says so.
+  return parseArg === undefined && /\bcommas\b/.test(description);
+}
 
 export function joinRepeatedLists(command: Command): void {
   for (const option of command.options) {
-    if (isList(option) && option.parseArg === undefined) {
-      option.argParser((value: string, earlier: string) =>
-        command.getOptionValueSource(option.attributeName()) === 'cli' ? join(option, earlier, value) : value,
-      );
-    }
+    if ((option.required || option.optional) && !option.variadic) handleRepeats(command, option);
   }
   command.commands.forEach(joinRepeatedLists);
+}
+
+function handleRepeats(command: Command, option: Option): void {
+  const addsUp = isList(option);
+  const parse = option.parseArg ?? ((text: string): unknown => text);
+  let given = '';
+
+  option.argParser((value: string, earlier: unknown) => {
+    const isRepeated = command.getOptionValueSource(option.attributeName()) === 'cli';
+    if (addsUp) {
+      given = isRepeated ? join(option, given, value) : value;
+      return parse(given, undefined);
+    }
+
+    // A flag with an array collects its values itself.
+    if (isRepeated && !Array.isArray(earlier) && value !== given) {
+      throw new InvalidArgumentError(`${option.long} was already given, and takes only one value.`);
+    }
+    given = value;
+    return parse(value, earlier);
+  });
 }
 
 function join({ long }: Option, earlier: string, value: string): string {

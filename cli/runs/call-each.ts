@@ -3,7 +3,7 @@
 import { statSync } from 'node:fs';
 import { extname, resolve } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import { findPlannedSkill } from '../../apps/cluster/planned-skills.ts';
+import { adviseOnPlannedSkill, findPlannedSkill } from '../../apps/cluster/planned-skills.ts';
 import {
   checkResultsFile,
   type DataFormat,
@@ -147,6 +147,7 @@ async function findSkill(agent: Agent, name: string): Promise<SkillContract> {
   } catch (error) {
     const isAbsent = isErrorNamed(error, 'nobody-offered') && environmentOf(agent.name) === '';
     const planned = isAbsent ? findPlannedSkill(name) : undefined;
+    if (isAbsent) note(...adviseOnPlannedSkill(name));
     if (planned === undefined) throw error;
 
     note(`No agent has the skill ${name} yet, so the batch waits for the cluster's Slurm job.`);

@@ -1,4 +1,5 @@
 /** Prints the history of a run of any kind, for `ampmesh run show` and `ampmesh why`. */
+import { adviseOnPlannedSkill } from '../../apps/cluster/planned-skills.ts';
 import { readShardFile } from '../../apps/feeder/run-folder.ts';
 import { openRuns, type RunShown, type Runs } from '../../apps/runs/index.ts';
 import type { CallHistory } from '../../apps/workflows/index.ts';
@@ -105,6 +106,7 @@ function printDetails(run: RunShown, flags: Flags): void {
           command('ampmesh', 'run', 'show', run.id, '--input', String(run.batch.errors[0]!.first)),
         );
       }
+      if (run.batch.pause?.cause === 'worker') print(...adviseOnPlannedSkill(run.batch.skill));
       if (run.state !== 'done') print('', ...adviseOnBatch(run));
   }
 }

@@ -207,6 +207,8 @@ export async function openInvitationAdmin(
   }
 
   return {
+    listTemporary: () =>
+      table.list().flatMap(({ isTemporary, uses }) => (isTemporary ? uses.map(({ node }) => node) : [])),
     redeem,
     sync,
     list: () =>

@@ -102,17 +102,25 @@ const rememberedMs = 60 * dayMs;
 const seenMax = 20_000;
 const knockingMax = 64;
 
+interface MembershipComponents {
+  readonly peer: MeshPeer;
+  readonly store: Store;
+  /** The nodes that have joined with a temporary invitation. */
+  readonly listTemporary: () => readonly string[];
+}
+
 export class MembershipAdmin {
   readonly #peer: MeshPeer;
   readonly #store: Store;
   readonly #onFatal: (error: unknown) => void;
+  readonly #listTemporary: MembershipComponents['listTemporary'];
   readonly #hasSharedOperators: boolean;
   readonly #seen = new Map<string, SeenNode>();
   /** Nodes that have the join link but no invitation. */
   readonly #knocking = new Set<string>();
 
   constructor(
-    { peer, store }: { readonly peer: MeshPeer; readonly store: Store },
+    { peer, store, listTemporary }: MembershipComponents,
     init: {
       readonly name: string;
       readonly operators?: readonly string[];
@@ -121,6 +129,7 @@ export class MembershipAdmin {
   ) {
     this.#peer = peer;
     this.#store = store;
+    this.#listTemporary = listTemporary;
     this.#onFatal = init.onFatal;
     this.#hasSharedOperators = (init.operators?.length ?? 0) > 0;
     const old: string[] = [];
@@ -166,12 +175,12 @@ export class MembershipAdmin {
 
   /** Tells the first node of a mesh, which has no bootstrap address, that it is cut off from the nodes it has invited. */
   findIsolation(): 'unreachable' | undefined {
+    if (this.#peer.peers().length > 0) return undefined;
+
     const { admissions } = this.#peer.tokens;
-    const hasInvited = () =>
-      admissions
-        .list()
-        .some(({ node }) => node !== this.#peer.self && node !== otherNodes && admissions.admits(node));
-    return this.#peer.peers().length === 0 && hasInvited() ? 'unreachable' : undefined;
+    const notMissed = new Set([this.#peer.self, otherNodes, ...this.#listTemporary()]);
+    const hasInvited = admissions.list().some(({ node }) => !notMissed.has(node) && admissions.admits(node));
+    return hasInvited ? 'unreachable' : undefined;
   }
 
   async list(): Promise<MeshMembers> {

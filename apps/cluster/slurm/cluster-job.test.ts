@@ -53,7 +53,7 @@ async function submitJob(more: Partial<ClusterPlan> = {}) {
     removed,
     listOpen: () => invitations.filter(({ isRevoked }) => !isRevoked).map(({ secret }) => secret),
     hasSecrets: () => existsSync(join(path, 'order.json')),
-    describe: () => describeEndedJob(readPlan(path)!, folder.readReports()),
+    describe: () => describeEndedJob(readPlan(path)!, folder.readReports(), 'lab'),
     join(run: number, did: string, health: Partial<HostHealth> = {}) {
       invitations.at(-1)!.uses.push({ node: did });
       folder.saveReport(run, { host: 'gpu1', did, parts: [], faults: [], ...health });
@@ -88,7 +88,7 @@ test('the nodes of each run leave the mesh when it ends, and the invitation ends
   expect(removed).toEqual(['first', 'second', 'third']);
   expect(listOpen()).toEqual([]);
   expect(hasSecrets()).toBe(false);
-  expect(describe()).toContain('time limit');
+  expect(describe()).toMatch(/time limit.*cluster up --name lab/);
 });
 
 test('further jobs follow only while a batch waits for the cluster’s skills, and only as many as allowed', async () => {

@@ -28,6 +28,9 @@ export function countResubmissions({ job, ended, resubmit = 0, resubmitted = 0 }
   return isActive ? resubmit - resubmitted : 0;
 }
 
+/** A job is pending or running, or will be submitted for a batch. */
+export const expectsJob = (plan: ClusterPlan) => plan.job !== undefined || countResubmissions(plan) > 0;
+
 export class ClusterJob {
   readonly #init: ClusterJobInit;
   readonly #folder: JobFolder;
@@ -55,13 +58,14 @@ export class ClusterJob {
       usesMax: invitationLimits.usesMax,
       expiresAt: Date.now() + invitationLimits.lifeMs,
       isUndivided: false,
+      isTemporary: true,
       ...terms,
     });
 
     try {
       this.#folder.deleteReports();
       this.#folder.saveOrder(writeOrder(invitation));
-      writePrivateFile(this.#folder.scriptFile, writeJobScript(this.#folder, plan));
+      writePrivateFile(this.#folder.scriptFile, writeJobScript(this.#folder, cluster, plan));
       const job = await slurm.submit(this.#folder.scriptFile, `--nodes=${plan.slurm} ${plan.sbatch ?? ''}`);
 
       const submitted = { ...plan, ended: undefined, job: { ...job, invitation: invitation.id } };

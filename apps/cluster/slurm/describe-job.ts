@@ -1,6 +1,6 @@
 /** A cluster's Slurm job in words, for `cluster status` and `status`. */
 import { countOf } from '../../../protocol/formatting/count-of.ts';
-import type { ClusterPlan, HostHealth } from '../cluster-plan.ts';
+import { type ClusterPlan, type HostHealth, quoteCommand } from '../cluster-plan.ts';
 import { countResubmissions } from './cluster-job.ts';
 import type { JobState } from './slurm.ts';
 
@@ -29,8 +29,8 @@ export function describeOpenJob(
 }
 
 /** Says how the last job has ended, and what follows. */
-export function describeEndedJob(plan: ClusterPlan, reports: readonly HostHealth[]): string {
-  const again = '"ampmesh cluster up" submits another job, which continues any waiting batch.';
+export function describeEndedJob(plan: ClusterPlan, reports: readonly HostHealth[], cluster: string): string {
+  const again = `${quoteCommand('up', cluster)} submits another job, which continues any waiting batch.`;
   if (plan.ended === undefined) return `The cluster has stopped. ${again}`;
 
   const { id, state } = plan.ended;

@@ -26,13 +26,13 @@ export function readTerminationGraceMs(): number {
 }
 
 /** The user's options of sbatch override the script's. */
-export function writeJobScript(folder: JobFolder, timing: Timing): string {
+export function writeJobScript(folder: JobFolder, cluster: string, timing: Timing): string {
   const task = [process.execPath, ...commandArguments('cluster', 'host', 'task', folder.path)].map(
     quoteForShell,
   );
 
   return `#!/bin/sh
-#SBATCH --job-name=ampmesh --ntasks-per-node=1 --requeue --open-mode=append
+#SBATCH --job-name=ampmesh-${cluster} --ntasks-per-node=1 --requeue --open-mode=append
 #SBATCH --output="${folder.logFile.replaceAll('%', '%%')}"
 #SBATCH --signal=${noticeSignal}@${Math.ceil(stopMsOf(timing) / 1_000)}
 #SBATCH --no-kill

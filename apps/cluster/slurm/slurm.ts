@@ -85,6 +85,12 @@ export class Slurm {
     );
   }
 
+  /** Slurm knows it best, because variables and a site's plugins add to the options of sbatch. */
+  async asksForGpus(job: SlurmJob): Promise<boolean> {
+    const fields = await this.#runFor(job, 'scontrol', 'show', 'job', job.id);
+    return /\s\w*(Tres|Gres)\w*=\S*\b(gpu|mps|shard)\b/i.test(fields);
+  }
+
   async listHosts(nodes: string): Promise<string[]> {
     return (await this.#run('scontrol show hostnames', nodes)).split('\n');
   }

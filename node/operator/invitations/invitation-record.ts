@@ -21,6 +21,8 @@ export const invitationTerms = {
   usesMax: z.int().min(1).max(10_000),
   /** The issuer keeps all uses, because it needs them at once. */
   isUndivided: z.boolean().optional(),
+  /** The machines that use it come and go, like those of a Slurm job. Without them, the mesh is still whole. */
+  isTemporary: z.boolean().optional(),
 };
 
 export const invitationSchema = z.object({

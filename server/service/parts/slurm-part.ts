@@ -5,7 +5,7 @@ import * as z from 'zod';
 import { listOpenBatches } from '../../../apps/batches/list-open-batches.ts';
 import { passesByItself } from '../../../apps/batches/read-batch.ts';
 import type { Operator } from '../../../apps/cluster/cluster-members.ts';
-import { readPlan } from '../../../apps/cluster/cluster-plan.ts';
+import { nameCluster, readPlan } from '../../../apps/cluster/cluster-plan.ts';
 import { ClusterJob, type FollowInit } from '../../../apps/cluster/slurm/cluster-job.ts';
 import { describeEndedJob, describeOpenJob } from '../../../apps/cluster/slurm/describe-job.ts';
 import { JobFolder } from '../../../apps/cluster/slurm/job-folder.ts';
@@ -44,7 +44,7 @@ export const slurmPart: PartKind<z.infer<typeof schema>> = {
 
     async function look(): Promise<number> {
       const { plan, state } = await job.follow(init);
-      let summary = describeEndedJob(plan, folder.readReports());
+      let summary = describeEndedJob(plan, folder.readReports(), nameCluster(path));
       if (plan.job !== undefined) {
         summary = state ? describeOpenJob(plan.job.id, state) : `Submitted the Slurm job ${plan.job.id}.`;
       }

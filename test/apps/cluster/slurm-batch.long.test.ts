@@ -1,5 +1,5 @@
 /** The guide's two commands on real Slurm, in three network namespaces. The servers are mocks, and the GPUs only declared. */
-import { cpSync, readFileSync } from 'node:fs';
+import { appendFileSync, cpSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { afterAll, afterEach, beforeAll, describe, expect, test, vi } from 'vitest';
@@ -110,6 +110,7 @@ describe.skipIf(whyNoHosts() !== undefined || !hasClusterServices())('a batch on
       ...sbatch,
     ));
     await untilStatus(/PENDING \(Resources\)/);
+    expect((await head.try('cluster', 'status')).said).not.toContain('no GPUs');
 
     const misfit = await head.try('call', 'discuss', '--each', head.write('bad.jsonl', '{"question": 1}\n'));
     expect(misfit.said).toContain('does not fit the skill discuss');
@@ -124,6 +125,7 @@ describe.skipIf(whyNoHosts() !== undefined || !hasClusterServices())('a batch on
       'out.jsonl',
     );
     await head.untilOutput(/no agent takes its calls/, 'run', 'list');
+    expect(await head.run('run', 'show', 'night')).toContain('"ampmesh cluster status"');
     await shell(`scancel ${other}`);
   });
 
@@ -192,6 +194,35 @@ describe.skipIf(whyNoHosts() !== undefined || !hasClusterServices())('a batch on
     expect(calls).toBe(vllm.list('request').length);
   });
 
+  test('runs the same agents in a second cluster, and refuses other code with their names', async () => {
+    const up = (name: string, ...flags: string[]) => head.try('cluster', 'up', '--name', name, ...flags);
+    const machine = ['--slurm', '1', '--sbatch', '--exclusive'];
+    const isRunning = /node\d\W+connected.*1 running/;
+    cpSync(join(head.home, 'agents'), join(head.home, 'changed'), { recursive: true });
+    appendFileSync(join(head.home, 'changed/dialogue.ts'), '// Changed.\n');
+
+    const first = await up('first', ...machine, '--agents', 'agents', '--serve', vllm.command);
+    expect(first.said).toContain('this job asks for no GPUs');
+    await untilStatus(isRunning, '--name', 'first');
+    expect((await head.try('cluster', 'status', '--name', 'first')).said).toContain('asks for no GPUs');
+
+    const refused = await up('third', ...machine, '--agents', 'changed');
+    expect(refused.code).not.toBe(0);
+    expect(refused.said).toContain('ampmesh cluster down --name first');
+
+    expect((await up('second', ...machine, '--agents', 'agents')).code).toBe(0);
+    await untilStatus(isRunning, '--name', 'second');
+    expect((await up('waiting', ...machine, '--agents', 'agents')).code).toBe(0);
+    await untilStatus(/PENDING \(Resources\)[\s\S]*cluster "first" holds node\d/, '--name', 'waiting');
+
+    for (const name of ['waiting', 'first', 'second']) {
+      expect(await head.run('cluster', 'down', '--name', name)).toContain(`cluster up --name ${name}`);
+    }
+    expect(await up('third', ...machine, '--agents', 'changed')).toMatchObject({ code: 0 });
+    await untilStatus(isRunning, '--name', 'third');
+    await head.run('cluster', 'down', '--name', 'third');
+  });
+
   test('shows why a replica fails, and then why a job could not join', async () => {
     const name = ['--name', 'broken'];
     head.write(
@@ -202,7 +233,7 @@ describe.skipIf(whyNoHosts() !== undefined || !hasClusterServices())('a batch on
     await untilStatus(/FAULT +node\d: cluster-broken: .*No checkpoint/, ...name);
 
     // Nothing but the service on the head cleans up after this.
-    await shell('scancel --name=ampmesh');
+    await shell('scancel --name=ampmesh-broken');
     await expect.poll(listLeftovers, patience).toEqual({ members: 0, invitations: 0 });
     expect(await untilStatus(/has ended \(CANCELLED\)/, ...name)).not.toContain('FAULT');
     await expect.poll(async () => (await head.try('status')).out).not.toContain('FAULT');

@@ -34,7 +34,7 @@ async function openProject() {
 
   return async (graph: string) => {
     const flags = { env: [], environment: 'staging', graph, json: true };
-    const publish = await prepareDeployment([join(root, 'shop')], flags);
+    const { publish } = await prepareDeployment([join(root, 'shop')], flags);
     return publish(deployer);
   };
 }

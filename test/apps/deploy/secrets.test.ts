@@ -47,9 +47,9 @@ test('a bundle with a secret of an earlier version is refused before it is uploa
   const survey = { callRoll: async () => [], watch: { list: () => [] } };
   const agent = { blobs: { put }, discover: async () => [], listAgents: async () => [] };
   const deployer = { agent, key, survey, change } as unknown as Deployer;
-  await (await prepareDeployment([folder], { env: [], envFile: join(folder, '.env') }))(deployer);
+  await (await prepareDeployment([folder], { env: [], envFile: join(folder, '.env') })).publish(deployer);
   writeFiles(folder, { 'notes.txt': secret });
-  await expect((await prepareDeployment([folder], { env: [] }))(deployer)).rejects.toMatchObject({
+  await expect((await prepareDeployment([folder], { env: [] })).publish(deployer)).rejects.toMatchObject({
     code: 'AMP-1502',
   });
   expect(put).toHaveBeenCalledTimes(1);

@@ -10,6 +10,7 @@ import { acceptInvitation } from '../../../server/accept-invitation.ts';
 import type { JoinFacts } from '../../../server/join-link.ts';
 import { nodesInProcess, until } from '../../harness/nodes.ts';
 import { reservePort } from '../../harness/reserve-port.ts';
+import { runCommand } from '../permissions/scene.ts';
 
 async function post({ httpUrl, token }: RunningNode, path: string, body: object) {
   const headers = { authorization: `Bearer ${token}`, 'content-type': 'application/json' };
@@ -78,6 +79,21 @@ test('a later operator honours and revokes a link after its issuer is lost', asy
   const replica = store.get('invitation-replicas-1', link.id);
   store.close();
   expect(replica).not.toContain(link.invitation);
+});
+
+test('a lone node warns that it is cut off from its members, but not from temporary ones', async () => {
+  const mesh = await startMesh();
+  const head = mesh.nodes[0]!;
+  await mesh.redeem(await mesh.invite(1, { isTemporary: true }));
+  await mesh.nodes[1]!.stop();
+  await post(head, '/members', { change: 'remove', node: mesh.nodes[1]!.did });
+  await until(() => head.peer.peers().length === 0);
+  const addTask = async () => (await runCommand(head, 'queue', 'add', 'q', '1')).text;
+  expect(await addTask()).not.toContain('only this node holds');
+
+  await mesh.redeem(await mesh.invite(1));
+  await until(() => head.peer.peers().length === 0);
+  expect(await addTask()).toContain('only this node holds');
 });
 
 test('a member in the link names an operator that has joined since', async () => {
