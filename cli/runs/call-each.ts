@@ -147,10 +147,10 @@ async function findSkill(agent: Agent, name: string): Promise<SkillContract> {
   } catch (error) {
     const isAbsent = isErrorNamed(error, 'nobody-offered') && environmentOf(agent.name) === '';
     const planned = isAbsent ? findPlannedSkill(name) : undefined;
+    if (planned) note(`No agent has the skill ${name} yet, so the batch waits for the cluster's Slurm job.`);
     if (isAbsent) note(...adviseOnPlannedSkill(name));
-    if (planned === undefined) throw error;
 
-    note(`No agent has the skill ${name} yet, so the batch waits for the cluster's Slurm job.`);
+    if (planned === undefined) throw error;
     return planned;
   }
 }
