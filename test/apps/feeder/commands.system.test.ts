@@ -45,7 +45,8 @@ beforeEach(() => {
 });
 
 test('a folder is one run with one concurrency, and one retry rewrites only the files that have failures', async () => {
-  writeRows(at('mails/1.jsonl'), listIds(45), (id: number) => ({ ms: 100, fails: id === 3 || id === 41 }));
+  // Short handlers would end before the last place is filled, if the cores are busy.
+  writeRows(at('mails/1.jsonl'), listIds(45), (id: number) => ({ ms: 1_500, fails: id === 3 || id === 41 }));
   await writeParquet(at('mails/2.parquet'), {
     columns: ['id', 'ms'],
     rows: listIds(75, 46).map((id) => [id, 100]),
