@@ -130,7 +130,7 @@ async function listModels(flags: NodeChoice): Promise<void> {
         .join(', '),
     ],
   );
-  print(table(['model', 'machine', 'size', 'abilities', 'window', 'calls', 'notes'], rows));
+  print(table(['model', 'machine', 'size', 'abilities', 'window', 'busy slots', 'notes'], rows));
   note(...describeMixedPools(models));
   const [best] = rankChatModels(all.filter(({ mayCall, isDown }) => mayCall && !isDown));
   for (const machine of new Set(models.filter(({ isDown }) => isDown).map((model) => model.machine))) {
@@ -138,7 +138,7 @@ async function listModels(flags: NodeChoice): Promise<void> {
   }
   if (best !== undefined) {
     note(
-      `Without an LLM agent, "ampmesh ask" uses ${best.name}, until a trial or ratings show which model is best.`,
+      `"ampmesh ask" uses ${best.name} if no LLM agent runs. "ampmesh trial" and "ampmesh rate" can change that choice.`,
     );
   }
   note(`OpenAI clients use ${node.httpUrl}/v1, with a token as the API key.`);
