@@ -115,7 +115,7 @@ test.skipIf(whyNoHosts() !== undefined)(
   1_200_000,
 );
 
-describe('a team’s week', () => testWeek(join(modules, 'ampmesh/cli/ampmesh.js')));
+describe.skipIf(isGate)('a team’s week', () => testWeek(join(modules, 'ampmesh/cli/ampmesh.js')));
 
 /** One node, the agents of the data job as programs of their own, and a question about a file. */
 async function expectJob(where: string): Promise<void> {

@@ -43,11 +43,8 @@ async function runPytest(...targets: string[]): Promise<void> {
 }
 
 test.each([
-  'auction',
-  'belief_faults',
   'beliefs',
   'bounds',
-  'chains',
   'check_outages',
   'checks',
   'claims',
@@ -59,7 +56,6 @@ test.each([
   'values_and_exports',
   'nested_requests',
   'private_texts',
-  'recovery',
   'requesters',
   'shared_bids',
   'spans',
@@ -82,7 +78,16 @@ test('pytest passes test_requests.py', () =>
     `test_requests.py${isGate ? '::test_a_task_that_one_handler_starts_never_acts_for_its_user_in_other_requests' : ''}`,
   ));
 
-test.skipIf(isGate).each(['belief_waits', 'first_parts', 'long_values', 'queue_failures', 'replica_budget'])(
-  'pytest passes test_%s.py',
-  (name) => runPytest(`test_${name}.py`),
-);
+test
+  .skipIf(isGate)
+  .each([
+    'auction',
+    'belief_faults',
+    'chains',
+    'recovery',
+    'belief_waits',
+    'first_parts',
+    'long_values',
+    'queue_failures',
+    'replica_budget',
+  ])('pytest passes test_%s.py', (name) => runPytest(`test_${name}.py`));
