@@ -67,3 +67,18 @@ async def test_only_an_outage_that_lasts_ends_the_other_parts(
     facts = raised.value.facts
     assert (len(facts["results"]), len(facts["unchecked"])) == (result_count, unchecked_count)
     assert (facts["origin"], facts.get("refused"), len(runs)) == ("llm", None, len(set(runs)))
+
+
+async def test_a_check_that_falls_back_on_a_rule_refuses_by_raising(mesh: Mesh) -> None:
+    runs = await start_solver(mesh, 0)
+
+    async def check(_: str) -> bool:
+        try:
+            return await judge(mesh, is_down=True)
+        except Exception:
+            if len(runs) < 2:
+                raise ValueError("too short") from None
+            return True
+
+    team = await mesh.user.form_coalition("Solve", {"a": solve.with_input("x")}, check=check)
+    assert (team.results, runs) == ({"a": "x"}, ["x", "x"])

@@ -118,6 +118,16 @@ export async function runToEnd<Value>(scope: Scope, handler: () => Value): Promi
   throw scope.life.refusal;
 }
 
+/** Runs code whose own error is a verdict, as in a check. Such an error inherits nothing from a failed call before it. */
+export async function runAsVerdict<Value>(run: () => Value): Promise<Awaited<Value>> {
+  const life = peekScope()?.life;
+  try {
+    return await run();
+  } finally {
+    if (life !== undefined) life.lastFailure = undefined;
+  }
+}
+
 /** A handler or its framework may throw an error of its own in place of a failed call's. */
 function inheritFailure(error: unknown, failure: unknown): void {
   if (causeOf(error) !== undefined || listCauses(error).includes(failure as Error)) return;
