@@ -11,20 +11,13 @@ Model = Callable[[str], str]
 
 
 def load_sentiment() -> Model:
-    classify = pipeline(
-        "text-classification",
-        "distilbert/distilbert-base-uncased-finetuned-sst-2-english",
-    )
+    classify = pipeline("text-classification", "distilbert/distilbert-base-uncased-finetuned-sst-2-english")
     return lambda text: classify(text)[0]["label"].lower()
 
 
 def load_places() -> Model:
-    tag = pipeline(
-        "token-classification", "dslim/bert-base-NER", aggregation_strategy="first"
-    )
-    return lambda text: ", ".join(
-        entity["word"] for entity in tag(text) if entity["entity_group"] == "LOC"
-    )
+    tag = pipeline("token-classification", "dslim/bert-base-NER", aggregation_strategy="first")
+    return lambda text: ", ".join(one["word"] for one in tag(text) if one["entity_group"] == "LOC")
 
 
 def load_gaps() -> Model:

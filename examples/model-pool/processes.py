@@ -12,16 +12,9 @@ HERE = Path(__file__).parent
 NODES = ["n0", "n1", "n2"]
 
 
-def start_python(
-    stack: ExitStack, log: Path, *words: str, **variables: str
-) -> subprocess.Popen[bytes]:
+def start_python(stack: ExitStack, log: Path, *words: str, **variables: str) -> subprocess.Popen[bytes]:
     with log.open("w") as file:
-        process = subprocess.Popen(
-            [sys.executable, *words],
-            stdout=file,
-            stderr=file,
-            env=os.environ | variables,
-        )
+        process = subprocess.Popen([sys.executable, *words], stdout=file, stderr=file, env=os.environ | variables)
     stack.callback(process.wait)
     stack.callback(process.terminate)
     return process
@@ -38,24 +31,13 @@ def wait_for_line(process: subprocess.Popen[bytes], log: Path, text: str) -> str
 
 def start_nodes(stack: ExitStack, folder: Path) -> None:
     # This keeps the nodes apart from any other mesh of this machine.
-    for name in [
-        variable for variable in os.environ if variable.startswith("AMPMESH_")
-    ]:
+    for name in [one for one in os.environ if one.startswith("AMPMESH_")]:
         del os.environ[name]
     os.environ["AMPMESH_HOME"] = str(folder)
 
     addresses: list[str] = []
     for name in NODES:
-        flags = [
-            "--name",
-            name,
-            "--data",
-            str(folder / name),
-            "--mesh",
-            "model-pool",
-            "--embedder",
-            "builtin",
-        ]
+        flags = ["--name", name, "--data", str(folder / name), "--mesh", "model-pool", "--embedder", "builtin"]
         flags += ["--port", "0", "--listen", "/ip4/127.0.0.1/tcp/0"]
         if addresses:
             flags += ["--bootstrap", ",".join(addresses)]
@@ -65,20 +47,12 @@ def start_nodes(stack: ExitStack, folder: Path) -> None:
         addresses += json.loads(wait_for_line(node, log, '"msg":"ready"'))["addresses"]
 
 
-def start_workers(
-    stack: ExitStack, folder: Path, names: list[str]
-) -> dict[str, subprocess.Popen[bytes]]:
+def start_workers(stack: ExitStack, folder: Path, names: list[str]) -> dict[str, subprocess.Popen[bytes]]:
     workers = {}
     for at, name in enumerate(names):
         # Offline, a load does not ask the hub for updates, which would count against plain calls.
-        variables = {
-            "AMPMESH_NODE": NODES[at % len(NODES)],
-            "HF_HUB_OFFLINE": "1",
-            "OMP_NUM_THREADS": "1",
-        }
-        workers[name] = start_python(
-            stack, folder / f"{name}.log", str(HERE / "worker.py"), name, **variables
-        )
+        variables = {"AMPMESH_NODE": NODES[at % len(NODES)], "HF_HUB_OFFLINE": "1", "OMP_NUM_THREADS": "1"}
+        workers[name] = start_python(stack, folder / f"{name}.log", str(HERE / "worker.py"), name, **variables)
 
     for name, process in workers.items():
         wait_for_line(process, folder / f"{name}.log", "joined")

@@ -5,11 +5,7 @@ factor: Skill[str, str] = Skill("factor", "Finds a factor of a number", read_onl
 
 
 def guess(number: int, limit: int) -> str:
-    return str(
-        next(
-            (divisor for divisor in range(2, limit + 1) if number % divisor == 0), limit
-        )
-    )
+    return str(next((one for one in range(2, limit + 1) if number % one == 0), limit))
 
 
 def make_model(name: str, price: float, limit: int) -> Agent:
@@ -30,9 +26,7 @@ async def ask(number: int) -> None:
         check=lambda result: number % int(result) == 0,
         prefer="price",
     )
-    print(
-        f"{team.workers['answer']} has found {team.results['answer']} in {number}, for {team.price:g}"
-    )
+    print(f"{team.workers['answer']} has found {team.results['answer']} in {number}, for {team.price:g}")
 
 
 @teacher.on_start
