@@ -17,7 +17,10 @@ export interface Feeder {
 const failuresMax = 5;
 const againMs = 2_000;
 
-/** Feeds a run, also after a retry. @param init its `owner` must own the run */
+/**
+ * Reads a run's input files and submits them as shards. It continues if the run is retried.
+ * @param init `init.owner` must be the key that owns the run
+ */
 export function feedRun(agent: Agent, init: QueueInit, id: string, onNote: (note: string) => void): Feeder {
   const link = new QueueLink(agent, flowsQueue, { ...init, timeoutMs: Infinity });
   const failed = Promise.withResolvers<never>();

@@ -47,7 +47,7 @@ function defineTravelAgent(client: Client, name: string, usersFrom: readonly str
 
       const seat = await self.askUser('Which seat?');
       let count = 0;
-      while (count < 5 && (await self.llm('Think').catch(() => undefined))) count++;
+      while (count < 5 && (await self.llm('Think').catch(acceptSpentBudget))) count++;
       return `${user}, ${seat}, ${count} answers`;
     },
     { usersFrom },
@@ -126,3 +126,8 @@ test(`budgets, users and questions cross nodes and libraries of ${oldestRelease}
     }
   }
 });
+
+function acceptSpentBudget(error: unknown): undefined {
+  expect(error).toMatchObject({ code: 'AMP-2102' });
+  return undefined;
+}

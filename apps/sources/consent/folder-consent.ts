@@ -122,7 +122,7 @@ export function openFolderConsent(init: FolderConsentInit) {
       result.shapes.push(shape);
       result.waitingColumns.push(...waiting.filter(({ table }) => isShared(table)));
       result.maskedColumns.push(
-        // Mask the waiting columns of unshared tables too, because a shared view may read them.
+        // Columns that await the owner's consent are masked in unshared tables too, because a shared view may read them.
         ...waiting.filter(({ table }) => !isShared(table)),
         ...listDerived(shape.tables, init),
       );

@@ -16,8 +16,8 @@ export function loadAnnexes(
   for (const { key, value } of core.store.scan(annexBucket, '', '', Number.MAX_SAFE_INTEGER)) {
     const annex = decodeAnnex(value as Uint8Array, { mesh: core.mesh, keys: core.keys, nowMs });
     const capability = annex.ok ? byId.get(annex.value.body.of) : undefined;
-    // The step's effects are ignored, because they would only store the annex again.
     if (annex.ok && capability !== undefined) {
+      // Ignore the effects that `index.step` returns: they would only store this annex again.
       index.step({ type: 'record-received', entry: { capability, annex: annex.value }, atMs: nowMs });
     } else {
       core.turn.persist(annexBucket, key, null);
