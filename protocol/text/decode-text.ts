@@ -22,8 +22,13 @@ const detectEncodings = [
 ];
 // biome-ignore lint/suspicious/noControlCharactersInRegex: text has none of these, and UTF-16 has zeros
 const mayBeBinary = /^%PDF|[\0-\x08\x0e-\x1a]/;
+const utf8Sequence = /[\xc2-\xdf][\x80-\xbf]|[\xe0-\xef][\x80-\xbf]{2}|[\xf0-\xf4][\x80-\xbf]{3}/;
+/** A run of UTF-8 sequences, or else a single byte above 127. */
+const beyondAscii = new RegExp(`(?:${utf8Sequence.source}){1,64}|[\\x80-\\xff]`, 'g');
 /** The detector's own threshold for a candidate. */
 const confidenceMin = 0.2;
+/** For stray bytes. It includes Latin-1. */
+const usualEncoding = 'windows-1252';
 
 /**
  * Decodes a text file. Returns `null` for binary data, such as an archive, an image or a PDF.
@@ -45,7 +50,7 @@ export function decodeText(bytes: Uint8Array, stated?: string): Decoded | null {
   }
   if (asUtf8 !== undefined) return asUtf8;
 
-  const repaired = repairUtf8(bytes, stated ?? 'windows-1252');
+  const repaired = repairUtf8(bytes, stated ?? usualEncoding);
   if (repaired !== undefined) return repaired;
   if (stated !== undefined) return { text: iconv.decode(bytes, stated), encoding: stated, notes: [] };
 
@@ -69,21 +74,35 @@ function detectEncoding(bytes: Uint8Array): {
   return { encoding: name === 'utf-16' ? marked : name, confidence: found.confidence };
 }
 
-/** Reads the stray bytes of a UTF-8 file in another encoding. Returns `undefined` if they are more than a fifth. */
+/** Returns `undefined` if more than a fifth of the file's characters beyond ASCII are not UTF-8. */
 function repairUtf8(bytes: Uint8Array, other: string): Decoded | undefined {
-  const counts = { valid: 0, stray: 0 };
-  const sequences = /[\xc2-\xdf][\x80-\xbf]|[\xe0-\xef][\x80-\xbf]{2}|[\xf0-\xf4][\x80-\xbf]{3}|[\x80-\xff]/g;
-  // With one character for each byte, a regular expression finds the sequences.
-  const text = new TextDecoder('utf-16le').decode(new Uint16Array(bytes)).replace(sequences, (found, at) => {
-    const sequence = bytes.subarray(at, at + found.length);
-    const char = decodeUtf8(sequence);
-    counts[char === undefined ? 'stray' : 'valid'] += 1;
-    return char ?? iconv.decode(sequence, other);
-  });
-  if (counts.valid < 4 * counts.stray) return undefined;
+  const { text, validCount, strayCount } = decodeMixed(bytes, other);
+  if (validCount < 4 * strayCount) return undefined;
 
   const note = `Some of its characters are not UTF-8, and were read as ${other}.`;
   return { text: text.replace(/^\ufeff/, ''), encoding: 'utf-8', notes: [note] };
+}
+
+/** Decodes UTF-8, and each stray byte in the `other` encoding. The counts are of the characters beyond ASCII. */
+export function decodeMixed(bytes: Uint8Array, other = usualEncoding) {
+  const strayChars = new Map<string, string>();
+  let validCount = 0;
+  let strayCount = 0;
+
+  // With one character for each byte, a regular expression finds the sequences.
+  const byteChars = new TextDecoder('utf-16le').decode(new Uint16Array(bytes));
+  const text = byteChars.replace(beyondAscii, (found, at: number) => {
+    const sequence = bytes.subarray(at, at + found.length);
+    const valid = found.length > 1 ? decodeUtf8(sequence) : undefined;
+    if (valid !== undefined) {
+      validCount += valid.length;
+      return valid;
+    }
+
+    strayCount += 1;
+    return strayChars.getOrInsertComputed(found, () => iconv.decode(sequence, other));
+  });
+  return { text, validCount, strayCount };
 }
 
 /** Decodes a file that must be text. Binary data is decoded as UTF-8, so that the file's parser reports the error. */

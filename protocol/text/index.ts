@@ -5,6 +5,13 @@
  * @example
  * const text = decodeText(bytes)?.text; // undefined for binary data
  */
-export { type Decoded, decodeSavedText, decodeText, encodingAdvice, isEncoding } from './decode-text.ts';
+export {
+  type Decoded,
+  decodeMixed,
+  decodeSavedText,
+  decodeText,
+  encodingAdvice,
+  isEncoding,
+} from './decode-text.ts';
 export { decodeSavedAscii, decodeUtf8 } from './decode-unicode.ts';
 export { nameBinary } from './name-binary.ts';

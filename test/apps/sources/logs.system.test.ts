@@ -48,6 +48,7 @@ test('every form of a generated log has the lines that rg -z finds, in every ope
     'slurm-48212.out': ' 10%|#  |\r 90%|###|\n'.repeat(120) + plain,
     'mac.log': plain.replaceAll('\n', '\r'),
     'wide.log': Buffer.from(plain, 'utf16le'),
+    'wide-crashed.log': Buffer.from(plain.replace('\n', `\n${'\0'.repeat(500)}`), 'utf16le'),
     'truncated.log': '\0'.repeat(40_000) + plain,
     'crashed.log': plain.replace('\n', `\n${'\0'.repeat(500)}`),
     'postgresql.csv': plain.replaceAll(stamp, '2026-03-10 08:14:07.000 UTC,'),

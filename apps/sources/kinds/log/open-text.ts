@@ -1,8 +1,10 @@
 /** Opens a text file that may be growing, compressed or in UTF-16, and reads it as UTF-8 with constant memory. */
 
+import { isUtf8 } from 'node:buffer';
 import { closeSync, createReadStream, fstatSync, readSync } from 'node:fs';
 import { pipeline } from 'node:stream';
 import { createGunzip, gunzipSync, constants as zlib } from 'node:zlib';
+import { decodeMixed, decodeText } from '../../../../protocol/text/index.ts';
 import { openListed, readStart } from '../read-file.ts';
 import { isContainerLog, unwrapContainerLines } from './container-lines.ts';
 import { findUnpacker, unpackAll, unpackStart } from './unpackers.ts';
@@ -12,6 +14,7 @@ const headBytes = 32 * 1024;
 const packedHeadBytes = 8 * 1024;
 /** Longer than any banner. */
 const longHeadFactor = 8;
+const crashZeros = Buffer.alloc(8);
 
 export interface OpenText {
   /** The start of the text. */
@@ -104,12 +107,9 @@ const needlessEscape = /\\(?:\\|\/|u(?!00[0189]|0022|005c|202[89])[\da-f]{4})/gi
 const unescapeJson = (line: string) =>
   line.replaceAll(needlessEscape, (code) => (code === '\\\\' ? code : JSON.parse(`"${code.toLowerCase()}"`)));
 
-/** Decodes UTF-8, or else Latin-1, without containers' wrappers, colour codes, and the zeros that a crash leaves. */
+/** Decodes lines, without containers' wrappers, colour codes, and the zeros that a crash leaves. */
 export function decodeLines(bytes: Buffer): string {
-  const text = bytes.toString();
-  // A cut may have split the last character.
-  const isLegacy = text.slice(0, -1).includes('\ufffd') && !/[\xa0-\ufffc]/.test(text);
-  const raw = isLegacy ? bytes.toString('latin1') : text;
+  const raw = isUtf8(bytes) ? bytes.toString() : decodeMixed(bytes).text;
   const decoded = isContainerLog(raw) ? unwrapContainerLines(raw) : raw;
   // Searching for single characters is many times faster than the pattern.
   const isDecorated = ['\x1b', '\\u001b', '\0', '\r', '\ufeff'].some((mark) => decoded.includes(mark));
@@ -119,14 +119,23 @@ export function decodeLines(bytes: Buffer): string {
 
 /** Returns `undefined` unless the text is in UTF-16, or ends its lines with carriage returns alone. */
 function createConverter(start: Buffer): ((piece: Buffer) => Buffer) | undefined {
-  const hex = start.toString('hex', 0, 16);
-  const isLittle = /^fffe|^(?:[2-7].00){8}/.test(hex);
-  if (isLittle || /^feff|^(?:00[2-7].){8}/.test(hex)) {
-    const decoder = new TextDecoder(isLittle ? 'utf-16le' : 'utf-16be');
+  const wide = findUtf16(start);
+  if (wide !== undefined) {
+    const decoder = new TextDecoder(wide);
     return (piece) => Buffer.from(decoder.decode(piece, { stream: true }));
   }
   if (start.includes('\n') || start.includes(0) || !start.subarray(0, -1).includes('\r')) return undefined;
   return (piece) => Buffer.from(piece.toString('latin1').replaceAll('\r', '\n'), 'latin1');
+}
+
+function findUtf16(start: Buffer): string | undefined {
+  // The zeros that a crash leaves would make the text look binary.
+  const gapAt = start.indexOf(crashZeros);
+  const written = gapAt < 0 ? start : start.subarray(0, gapAt + (gapAt % 2));
+  // UTF-16 has zeros, unless its byte order mark is all that has been written.
+  const mayBeWide = written.includes(0) || written.length === 2;
+  const encoding = mayBeWide ? decodeText(written)?.encoding : undefined;
+  return encoding?.startsWith('utf-16') ? encoding : undefined;
 }
 
 function unpackHead(raw: Buffer, factor = 1): Buffer {
