@@ -100,7 +100,7 @@ export function carryJobs(runner: Agent, init: CarryJobsInit): QueueWorker {
 async function carry(task: JobTask, init: CarryJobsInit, teller: Teller): Promise<JobResult> {
   const { state: from, files, signal } = task;
   const { query, context, needs, only, chosen, offerWindowMs, review = false } = task.value;
-  const { conversation, isByzantine, each, baseCommit, draftTo } = task.value;
+  const { conversation, isByzantine, each, baseCommit, draftTo, account } = task.value;
   const { report } = teller;
   const say: Say = (who, text) => report({ type: 'team' }, who, text);
   const onProblem = (problem: unknown) => report({ type: 'problem' }, 'asker', errorTextOf(problem));
@@ -186,6 +186,7 @@ async function carry(task: JobTask, init: CarryJobsInit, teller: Teller): Promis
       ...(only && { only }),
       ...(context && { context }),
       ...(chosen && { chosen }),
+      ...(account && { terms: { account } }),
       deadlineMs: Math.max(1_000, deadlineAtMs - Date.now()),
       isPrivate: true,
       isUnlisted: false,

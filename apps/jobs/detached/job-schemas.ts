@@ -1,5 +1,6 @@
 /** The JSON formats of a detached job in the queue: request, progress and result. */
 import type { Did } from '../../../protocol/brand.ts';
+import type { AccountAddress } from '../../../protocol/calls/index.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import type { AskOptions } from '../../../protocol/job/ask-options.ts';
 import type { JobView } from '../../../protocol/job/job-view.ts';
@@ -27,6 +28,8 @@ export interface JobOrder
       | 'baseCommit'
     > {
   readonly format: number;
+  /** @internal The account of a workflow's step, which the members ask before each LLM call. */
+  readonly account?: AccountAddress | undefined;
   /** For the access logs of the sources. */
   readonly orderedBy?: Credential | undefined;
   /** The agent that gets the answer while it is written. See `listenToDraft`. */

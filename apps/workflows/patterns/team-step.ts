@@ -2,10 +2,11 @@
 
 import { makeId } from '../../../client/internal.ts';
 import type { Did } from '../../../protocol/brand.ts';
+import type { Spending } from '../../../protocol/budget/spending.ts';
 import { isErrorNamed } from '../../../protocol/errors.ts';
 import { oneLine } from '../../../protocol/models/fence.ts';
 import { composeAnswer } from '../../jobs/answer/index.ts';
-import { openJobs } from '../../jobs/detached/index.ts';
+import { type DetachedProgress, openJobs } from '../../jobs/detached/index.ts';
 import { type FlowStep, flowLimits } from '../definition/flow-fields.ts';
 import { findRuling } from '../definition/flow-rules.ts';
 import { listPlaceholders, outputText } from '../definition/placeholders.ts';
@@ -15,6 +16,7 @@ import { bookTask } from '../running/flow-budget.ts';
 import type { FlowEntry } from '../running/flow-journal.ts';
 import { phraseTask } from '../running/give-task.ts';
 import { type StepRun, stepFailure } from '../running/run-context.ts';
+import { type AwardAccount, withAwardAccount } from '../running/task-ledger.ts';
 
 /** The same short offer window as in `ask`, because later steps are waiting. */
 const offerWindowMs = 700;
@@ -24,7 +26,8 @@ export async function runTeamStep(run: StepRun, step: FlowStep<'team'>) {
   const key = `${run.key}/job`;
   const { text, given } = phraseTask(run, step.team);
   const name = 'an open team';
-  if (journal.find('given', key) === undefined) {
+  const isResumed = journal.find('given', key) !== undefined;
+  if (!isResumed) {
     await passRules(run, 'job', text, { did: '', name, can: [] });
     await bookTask(run, key, { to: agent.did, name, task: makeId(), text, given: Object.keys(given) });
   }
@@ -34,33 +37,38 @@ export async function runTeamStep(run: StepRun, step: FlowStep<'team'>) {
       .filter(([what]) => !listPlaceholders(step.team).includes(what))
       .map(([what, value]) => `${what}: ${outputText(value)}`),
   ].join('\n\n');
+  const task = journal.find('given', key)!;
   const end =
     journal.find('answered', key) ??
     journal.find('failed', key) ??
-    (await awaitJob(run, journal.find('given', key)!, query));
+    (await withAwardAccount(run, task, isResumed, (account) => awaitJob(run, task, query, account)));
   if (end.type === 'failed') throw stepFailure(`The open team ${end.reason}`);
   return { output: end.output };
 }
 
-async function awaitJob(run: StepRun, { key, task: id, grant, text }: FlowEntry<'given'>, query: string) {
+async function awaitJob(
+  run: StepRun,
+  { key, task: id, grant, text }: FlowEntry<'given'>,
+  query: string,
+  account: AwardAccount,
+) {
   const { journal } = run;
   const jobs = openJobs(run.agent);
   const only = await listUnguarded(run, text);
   await journal.kept();
-  const budget = Object.keys(grant).length === 0 ? {} : { budget: grant };
   await jobs.start({
     id,
     query,
     files: run.files,
     offerWindowMs,
     deadlineMs: run.terms.timeout,
-    ...budget,
+    ...(account.address && { budget: grant, account: account.address }),
     ...(only && { only }),
   });
   try {
     const result = await jobs.result(id, { signal: run.hasEffect ? run.lost : run.signal });
     const { text: output, open } = composeAnswer(result);
-    const used = { cost: result.spent?.cost ?? 0, tokens: result.spent?.tokens ?? 0 };
+    const used = await account.close(pickCost(result.spent));
     if (result.end !== 'complete') {
       return journal.add('failed', key, {
         ...used,
@@ -84,8 +92,16 @@ async function awaitJob(run: StepRun, { key, task: id, grant, text }: FlowEntry<
   } catch (error) {
     if (!isErrorNamed(error, 'no-result', 'step-failed')) throw error;
     if (isErrorNamed(error, 'step-failed')) await jobs.cancel(id).catch(run.agent.report);
-    return journal.add('failed', key, { how: 'failed', reason: error.what.replace(`${id} `, '') });
+
+    const { progress } = await jobs.show(id);
+    const used = await account.close(pickCost((progress as DetachedProgress | undefined)?.spent));
+    return journal.add('failed', key, { ...used, how: 'failed', reason: error.what.replace(`${id} `, '') });
   }
+}
+
+/** The job's own figures include bids and experts, which do not report to the account. */
+function pickCost(spent: DetachedProgress['spent']): Spending {
+  return { cost: spent?.cost ?? 0, tokens: spent?.tokens ?? 0 };
 }
 
 /** The agents that may join the team because no rule matches them. Returns `undefined` if there are no such rules. */

@@ -12,14 +12,12 @@ import type { StepRun } from './run-context.ts';
 
 export type TaskCost = Pick<FlowCost, 'cost' | 'tokens'>;
 
-/** The account of a task that is awarded to an agent. */
+/** The account of a task that is awarded to an agent or a team. */
 export interface AwardAccount {
   /** Absent if the task has no grant. */
   readonly address?: AccountAddress;
   /** Returns what the task has used. That is more than its worker has stated if an earlier process has spent a part. */
   close(stated: Spending): Promise<TaskCost>;
-  /** Call it after the task's end is in the journal. */
-  leave(): Promise<void>;
 }
 
 /** Returns `undefined` if no other runner can continue the run. */
@@ -38,15 +36,15 @@ export async function leaveTaskLedger({ journal, ledgers }: StepRun, task: strin
   await ledgers?.leave(task);
 }
 
-export async function openAwardAccount(
+/** Keeps a task's account open during `awaitEnd`, which adds the task's end to the journal. */
+export async function withAwardAccount<End>(
   run: StepRun,
   given: FlowEntry<'given'>,
   isResumed: boolean,
-): Promise<AwardAccount> {
+  awaitEnd: (account: AwardAccount) => Promise<End>,
+): Promise<End> {
   const { grant, task } = given;
-  if (Object.keys(grant).length === 0) {
-    return { close: async (stated) => toTaskCost(stated), leave: async () => undefined };
-  }
+  if (Object.keys(grant).length === 0) return awaitEnd({ close: async (stated) => toTaskCost(stated) });
 
   const own = await openAccount(run.agent, {
     budget: grant,
@@ -57,20 +55,17 @@ export async function openAwardAccount(
   });
   let closing: Promise<unknown> | undefined;
 
-  return {
-    address: await own.findLastingAddress(),
+  async function close(stated: Spending): Promise<TaskCost> {
+    closing ??= own.close();
+    await closing;
+    return toTaskCost(maxSpending(stated, own.account.gone));
+  }
 
-    async close(stated) {
-      closing ??= own.close();
-      await closing;
-      return toTaskCost(maxSpending(stated, own.account.gone));
-    },
+  const end = await awaitEnd({ address: await own.findLastingAddress(), close }).finally(() => close({}));
 
-    async leave() {
-      const { calls, tokens, cost } = own.account.gone;
-      if (isResumed || calls + tokens + cost > 0) await leaveTaskLedger(run, task);
-    },
-  };
+  const { calls, tokens, cost } = own.account.gone;
+  if (isResumed || calls + tokens + cost > 0) await leaveTaskLedger(run, task);
+  return end;
 }
 
 export const toTaskCost = ({ cost = 0, tokens = 0 }: Spending): TaskCost => ({

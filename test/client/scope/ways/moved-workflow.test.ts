@@ -16,7 +16,7 @@ import { inFlowWorld, pass } from '../../../harness/flow-mesh.ts';
 
 const about = 'Writes a poem about tea';
 const write = defineSkill({ name: 'write', description: about, readOnly: true });
-const steps = { ask: { ask: about }, call: { call: 'write', input: about } };
+const steps = { ask: { ask: about }, call: { call: 'write', input: about }, team: { team: about } };
 /** The poet's node stays. Each of the others is killed in turn, so one of them has run the workflow. */
 const poetsPlace = 3;
 
@@ -71,11 +71,11 @@ test.each(Object.entries(steps))(
     }),
 );
 
-test('what a lost worker has spent is not granted again', () =>
+test.each(['ask', 'team'] as const)('what a lost worker of %s has spent is not granted again', (kind) =>
   inFlowWorld(async ({ flows }) => {
     const provider = openProvider();
     const poet = await startPoet(provider, 0, { verseCount: Infinity });
-    const id = await flows.start({ rules: { budget: { tokens: 1_000 } }, steps: { a: steps.ask } });
+    const id = await flows.start({ rules: { budget: { tokens: 1_000 } }, steps: { a: steps[kind] } });
     while (provider.logged < 400) await pass(1_000);
 
     poet.agent.close();
@@ -83,7 +83,8 @@ test('what a lost worker has spent is not granted again', () =>
 
     expect((await flows.result(id)).spent.tokens).toBe(1_000);
     expect(provider.logged).toBe(1_000);
-  }));
+  }),
+);
 
 test.each(Object.entries(steps))('a running batch does not delay the LLM calls of %s steps', (_, step) =>
   inFlowWorld(
