@@ -8,7 +8,7 @@ import { type Flight, SendWindow } from './send-window.ts';
 
 const unitBytes = 1024;
 /** A chunk is an eighth of the window, within these bounds. Larger chunks cost less CPU time, while one fits a Noise message. */
-const chunkBytes = { min: 4 * unitBytes, max: 63 * unitBytes } as const;
+const chunkBytes = { min: 2 * unitBytes, max: 63 * unitBytes } as const;
 /** Limit of the pause in which the queue empties before round trips are measured again. */
 const pauseMsMax = 2_000;
 /** A window outlasts its last transfer, so that each of many small files does not begin with small chunks again. */
