@@ -175,8 +175,8 @@ function thinkFor<Value>(
   return think(agent, { account, signal: callContext.signal }, (thought) => {
     thought.announce();
     // The account learns of each call at once, because `left` is a view of it.
-    const spend: Thought['spend'] = (used) => {
-      thought.spend(used);
+    const spend: Thought['spend'] = (used, gaps) => {
+      thought.spend(used, gaps);
       thought.announce();
     };
     return run({ ...callContext, thought: { ...thought, spend } });

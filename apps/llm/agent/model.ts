@@ -87,6 +87,8 @@ export interface ModelAnswer {
   readonly writtenBy?: string | undefined;
   /** That of the shared model and the server that answered, which may not be the first choice. */
   readonly price?: ModelPrice | undefined;
+  /** An earlier try was lost with its server's machine, and these counts lack it. */
+  readonly hasBillGap?: boolean;
 }
 
 /**

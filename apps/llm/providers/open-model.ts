@@ -177,7 +177,11 @@ export async function openModel(
       const answer = await readStream(stream, restartTimer, request, digest);
       ended.throwIfAborted();
       const machine = response?.headers?.[modelHeaders.machine];
-      return { ...answer, ...(machine && { machine: decodeURIComponent(machine) }) };
+      return {
+        ...answer,
+        ...(machine && { machine: decodeURIComponent(machine) }),
+        ...(response?.headers?.[modelHeaders.billGap] && { hasBillGap: true }),
+      };
     } catch (error) {
       if (signal.aborted) throw signal.reason;
       if (silence.signal.aborted) {
@@ -248,6 +252,7 @@ export async function openModel(
         // The server works, but not for this prompt.
         ...(cause.isRefused ? { isRefused: true } : { origin: 'llm' }),
         billed: readBilled(readHeader(modelHeaders.bill)),
+        ...(readHeader(modelHeaders.billGap) && { hasBillGap: true }),
       };
       const said = statusCode === undefined ? 'cannot be reached' : `answered ${statusCode}`;
       const unreached =

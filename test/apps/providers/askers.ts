@@ -5,6 +5,7 @@ import { promisify } from 'node:util';
 import * as z from 'zod';
 import type { UsageLine } from '../../../client/models/index.ts';
 import { defineAgent, defineSkill } from '../../../client.ts';
+import type { Usage } from '../../../protocol/models/thinking.ts';
 import type { ModelUsage } from '../../../protocol/models/usage-report.ts';
 import { startOn } from '../../client/llm/trio.ts';
 import { bin } from '../../harness/command.ts';
@@ -51,6 +52,12 @@ export async function startAskers(scene: Scene) {
     untilAble,
     ask: (to: string, skill: keyof typeof skills, prompt: string) =>
       user.call(skills[skill], prompt, { to, timeoutMs: 600_000 }),
+
+    async askForUsage(to: string, prompt: string) {
+      let usage: Usage | undefined;
+      await user.call(skills.text, prompt, { to, timeoutMs: 600_000, onUsage: (last) => (usage = last) });
+      return usage;
+    },
 
     /** What the agent has billed itself, and what the node's ledger has booked. */
     async readBills(name: string) {

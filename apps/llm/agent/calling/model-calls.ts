@@ -176,6 +176,7 @@ export function createModelCalls(parts: ModelCallsComponents): ModelCalls {
     let streamed = '';
     let answer: ModelAnswer | undefined;
     let isFailed = true;
+    let hasBillGap = false;
     let cause: FailureCause | undefined;
     try {
       wanted.onStart?.();
@@ -196,11 +197,13 @@ export function createModelCalls(parts: ModelCallsComponents): ModelCalls {
           wanted.onText?.(piece);
         },
       });
+      hasBillGap = answer.hasBillGap === true;
       checkAnswer(answer, wanted);
       isFailed = false;
       if (answer.writtenBy !== undefined) callContext.onSharedModel?.(answer.writtenBy);
       return { ...answer, canGoOn: (limit.answerTokensMax ?? model.maxTokens) === undefined };
     } catch (error) {
+      hasBillGap ||= error instanceof AmpError && error.facts.hasBillGap === true;
       const shortfall = error instanceof AmpError && error.facts.isOverGrant === true && fallShort();
       if (shortfall) throw shortfall;
 
@@ -221,6 +224,7 @@ export function createModelCalls(parts: ModelCallsComponents): ModelCalls {
         callContext,
       );
       endCall?.();
+      if (hasBillGap) callContext.thought?.spend({}, { isPartial: true });
       if (answer !== undefined) callContext.thought?.spend({ calls: 1, ...used });
       else if (signal.aborted || streamed !== '') callContext.thought?.spend({ calls: 1 });
       else callContext.thought?.withdraw(cause);
