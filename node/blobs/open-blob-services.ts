@@ -37,7 +37,8 @@ export function openBlobServices(components: BlobComponents, init: BlobExchangeI
       handleStream: transport.handleStream,
       ...chooseBlobPeers(peer, [blobs, values]),
       onProblem: ({ node, ...problem }) => peer.events.note({ kind: 'blob-problem', peer: node, ...problem }),
-      onFetched: ({ node, ...piece }) => peer.events.note({ kind: 'blob-fetched', peer: node, ...piece }),
+      onFetched: ({ node, ...piece }) =>
+        peer.events.noteUnhurried({ kind: 'blob-fetched', peer: node, ...piece }),
     },
     init,
   );

@@ -1,5 +1,5 @@
 /** Builds an HTTP response from parts that arrive from the network or from a record. */
-import type { NodeReply } from '../../models/index.ts';
+import type { NodeReply } from '../../connection/index.ts';
 
 /** The head comes first, and then the chunks of the body. */
 export type ResponsePart = ResponseInit | Uint8Array;

@@ -1,7 +1,7 @@
-/** An LLM call to the agent's own node. In Node.js, `fetch` costs several times as much CPU time as `node:http`. */
+/** An HTTP request to the agent's own node. In Node.js, `fetch` costs several times as much CPU time as `node:http`. */
 import { markCause } from '../../protocol/calls/index.ts';
+import type { LibraryTransport } from '../../protocol/connections/thin.ts';
 import { isOfNetwork } from '../../protocol/models/reply-cause.ts';
-import type { Agent } from '../connection/index.ts';
 import { withoutTimeouts } from './patient-dispatcher.ts';
 
 /** The part of a `Response` that the callers read. */
@@ -10,11 +10,13 @@ export interface NodeReply extends Pick<Response, 'ok' | 'status' | 'statusText'
   readonly body: AsyncIterable<Uint8Array> | null;
 }
 
-interface NodeRequest {
+export interface NodeRequest {
   readonly method: string;
   readonly headers: Record<string, string>;
   readonly body: string | Uint8Array<ArrayBuffer> | null;
-  readonly signal: AbortSignal;
+  readonly signal?: AbortSignal;
+  /** How long the node may stay silent. With `fetch`, any value stands for its own limit. @default no limit */
+  readonly silenceMsMax?: number;
 }
 
 type IncomingMessage = import('node:http').IncomingMessage;
@@ -25,28 +27,31 @@ const http = globalThis.process?.getBuiltinModule?.('node:http');
 const connections = http && new http.Agent({ keepAlive: true, timeout: 30_000, maxFreeSockets: 4_096 });
 
 /** @throws the errors of `fetch`. That of a lost connection is the mesh's fault. */
-export function postToNode(agent: Agent, url: string, init: NodeRequest): Promise<NodeReply> {
-  // A test mesh replaces `fetch`.
-  const send = agent.fetch ?? fetch;
+export function requestNode(
+  { fetch: send = fetch }: { readonly fetch?: LibraryTransport['fetch'] | undefined },
+  url: string,
+  { silenceMsMax, ...init }: NodeRequest,
+): Promise<NodeReply> {
+  // A thin agent has its own `fetch`, and a test mesh replaces the global one.
   if (send !== platformFetch || http === undefined || !url.startsWith('http:')) {
-    return send(url, { ...withoutTimeouts, ...init }).catch((error: unknown) =>
-      Promise.reject(markLoss(error)),
-    );
+    const patience = silenceMsMax === undefined && withoutTimeouts;
+    return send(url, { ...patience, ...init }).catch((error: unknown) => Promise.reject(markLoss(error)));
   }
 
   const { method, headers, body, signal } = init;
   const explain = (cause: unknown) =>
-    signal.aborted ? signal.reason : markLoss(new TypeError('fetch failed', { cause }));
+    signal?.aborted ? signal.reason : markLoss(new TypeError('fetch failed', { cause }));
 
   return new Promise((resolve, reject) => {
-    signal.throwIfAborted();
+    signal?.throwIfAborted();
     const sent = http.request(url, { method, headers, agent: connections }, (reply) =>
       resolve(toReply(reply, explain)),
     );
     const abort = () => sent.destroy();
 
-    signal.addEventListener('abort', abort);
-    sent.on('close', () => signal.removeEventListener('abort', abort));
+    if (silenceMsMax !== undefined) sent.setTimeout(silenceMsMax, abort);
+    signal?.addEventListener('abort', abort);
+    sent.on('close', () => signal?.removeEventListener('abort', abort));
     sent.on('error', (error) => reject(explain(error))).end(body ?? undefined);
   });
 }
