@@ -111,7 +111,9 @@ export function hedgesG(left: readonly number[], right: readonly number[]): numb
   const pooled = Math.sqrt(
     ((left.length - 1) * deviationOf(left) ** 2 + (right.length - 1) * deviationOf(right) ** 2) / degrees,
   );
-  if (!(pooled > 0)) return meanOf(left) === meanOf(right) ? 0 : Number.POSITIVE_INFINITY;
+  // A sample with a single value has the deviation NaN, which counts as no spread.
+  const hasSpread = pooled > 0;
+  if (!hasSpread) return meanOf(left) === meanOf(right) ? 0 : Number.POSITIVE_INFINITY;
   return ((meanOf(right) - meanOf(left)) / pooled) * (1 - 3 / (4 * degrees - 1));
 }
 

@@ -173,12 +173,9 @@ function chooseXAxis(
   if (isScatter && !isLogLog) {
     return numberAxis(label, { min: Math.min(0, min), max: max + 0.05 * Math.abs(max) }, width / 100);
   }
+  const spansWideRange = max / min >= logRatioMin;
   const isLog =
-    labels === undefined &&
-    !isLinear &&
-    min > 0 &&
-    max > min &&
-    (isLogLog === true || max / min >= logRatioMin);
+    labels === undefined && !isLinear && min > 0 && max > min && (isLogLog === true || spansWideRange);
   const margin = isLog ? (max / min) ** 0.08 : 0.08 * (max - min || 1);
   const shareAt = (x: number) => (isLog ? Math.log(x / min) / Math.log(max / min) : (x - min) / (max - min));
   const ticks: { at: number; text: string }[] = [];

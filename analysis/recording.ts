@@ -23,7 +23,7 @@ export interface RecordedQuestion {
   readonly more?: Readonly<Record<string, unknown>> | undefined;
 }
 
-/** It also keeps the response's other fields, such as tool calls. */
+/** A recorded answer also keeps the response's other fields, such as tool calls. */
 export interface RecordedAnswer {
   readonly text: string;
   /** Input plus output tokens. */

@@ -48,7 +48,8 @@ export function medianDeviation(sorted: Numbers): number {
 export function skewness(values: Numbers): number {
   const count = values.length;
   const spread = deviationOf(values);
-  if (count < 3 || !(spread > 0)) return Number.NaN;
+  const hasSpread = spread > 0;
+  if (count < 3 || !hasSpread) return Number.NaN;
   const centre = meanOf(values);
   const cubes = Float64Array.from(values, (value) => ((value - centre) / spread) ** 3);
   return (count / ((count - 1) * (count - 2))) * sum(cubes);

@@ -39,7 +39,8 @@ export async function main(args: readonly string[]): Promise<void> {
     process.exitCode = exitCodeOf(error);
     const problem = await findClockProblem();
     reportError(error, args.includes('--json'), problem?.clock);
-    if (!(error instanceof AmpError && 'clock' in error.facts)) noteClock(problem);
+    const mentionsClock = error instanceof AmpError && 'clock' in error.facts;
+    if (!mentionsClock) noteClock(problem);
   }
 }
 

@@ -31,7 +31,8 @@ export function holdDeadline<Value>(
   work: Promise<Value>,
 ): Promise<Value> {
   const leftMs = init.endsAt - Date.now();
-  if (!(leftMs < timerMsMax)) return work;
+  const fitsTimer = leftMs < timerMsMax;
+  if (!fitsTimer) return work;
 
   return new Promise((resolve, reject) => {
     let isOver = false;

@@ -201,6 +201,8 @@ export function passesFilter(
   if (resourceTagOf(record) !== resourceTagOf(filter ?? {})) return false;
   if (isAgentSkill(record) && skillTagOf(filter) === undefined) return false;
   if (filter === undefined) return true;
+  const speaksLanguage =
+    filter.lang === undefined || record.lang === undefined || record.lang === filter.lang;
   return (
     load <= (filter.loadMax ?? 1) &&
     hasAll(record.tags, filter.tags) &&
@@ -209,7 +211,7 @@ export function passesFilter(
     (record.resources?.gpuMemoryMiB ?? 0) >= (filter.gpuMemoryMiBMin ?? 0) &&
     isWithinCost(record.cost, filter.cost) &&
     (record.maxTimeMs ?? 0) <= (filter.timeMsMax ?? Number.POSITIVE_INFINITY) &&
-    (filter.lang === undefined || record.lang === undefined || record.lang === filter.lang) &&
+    speaksLanguage &&
     filter.without?.includes(record.agent) !== true
   );
 }

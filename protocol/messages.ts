@@ -39,7 +39,7 @@ export type EnvelopeType = keyof Bodies<'envelope'>;
 export type EdgeType = keyof Bodies<'edge'>;
 
 function bodiesOf<Kind extends 'envelope' | 'edge'>(kind: Kind): Bodies<Kind> {
-  const ofKind = Object.entries(messageTypes).filter(([, one]) => one.kind === kind);
+  const ofKind = Object.entries(messageTypes).filter(([, definition]) => definition.kind === kind);
   return Object.fromEntries(ofKind.map(([type, { fields }]) => [type, fields])) as Bodies<Kind>;
 }
 

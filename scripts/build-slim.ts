@@ -36,7 +36,7 @@ try {
 
   remove(['node_modules', 'dist/chunks']);
   await buildCommand(folder, false, true);
-  // These are links into the clone.
+  // This folder holds only links into the clone, which must not be packed.
   remove(['dist/node_modules']);
   replaceUnbundledClient();
   writeFileSync(join(folder, 'package.json'), manifest);

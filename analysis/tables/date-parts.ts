@@ -12,7 +12,12 @@ export interface DateParts {
 
 /** A fast path for ISO 8601 dates. */
 export const isoDate = /^(\d{4})-(\d\d)-(\d\d)(?:[T ](\d\d):(\d\d)(?::(\d\d)(?:[.,]\d{1,9})?)?(Z)?)?$/;
+/** A date without separators and an optional time, such as `20240131` or `20240131T093000Z`. */
 const packedDate = /^(\d{8})(?:T?(\d{2})(\d{2})(\d{2})?(?:\.\d+)?Z?)?$/;
+/**
+ * A time at the end of a text, such as `9:30 pm` or `09:30:15+01:00`. It captures the hour, the
+ * separator, the minute, the second, a word such as `pm`, and the zone.
+ */
 const clock =
   /(?<![\d.:])(\d{1,2})([:.])(\d{2})(?:\2(\d{2})(?:[.,]\d{1,9})?)?(?:\s*(\p{L}[\p{L}.\s]{0,8}))??\s*(Z|UTC|GMT|[-+]\d{1,2}(?::?\d{2})?)?$/u;
 const eastAsian = /^(\d{4})[年년]\s*(\d{1,2})[月월]\s*(\d{1,2})[日일]\D*$/;
@@ -47,10 +52,13 @@ export function readDateParts(cell: string): DateParts | null {
 /** Reorders timestamps that have the year after the time, a colon before it, or a time zone name after it. */
 function inOrder(text: string): string {
   if (!/\d:\d/.test(text) || !/\p{L}/u.test(text)) return text;
-  return text
-    .replace(/^(\d+\/\p{L}+\/\d{4}):/u, '$1 ')
-    .replace(/(\d\d:\d\d:\d\d)(\s.*)?\s(\d{4})$/, '$3 $1$2')
-    .replace(/(?:GMT|UTC)(?=[-+]\d)|\s\([\p{L}\s]+\)$/gu, '');
+  return (
+    text
+      .replace(/^(\d+\/\p{L}+\/\d{4}):/u, '$1 ')
+      .replace(/(\d\d:\d\d:\d\d)(\s.*)?\s(\d{4})$/, '$3 $1$2')
+      // Drops the `GMT` of `GMT+0100`, and a zone's name at the end, such as `(Central European Time)`.
+      .replace(/(?:GMT|UTC)(?=[-+]\d)|\s\([\p{L}\s]+\)$/gu, '')
+  );
 }
 
 /** Separates the time at the end of a cell. Its AM/PM marker may follow or precede it: `3:05 p. m.`, `下午3:05`. */
@@ -78,7 +86,8 @@ export function timeOf(hour: string, minute: string, second?: string, half?: 'am
   const h = Number(hour);
   const min = Number(minute);
   const s = Number(second ?? 0);
-  if (h > 24 || min > 59 || s > 60 || (half !== undefined && (h < 1 || h > 12))) return Number.NaN;
+  const isBadHalfDayHour = half !== undefined && (h < 1 || h > 12);
+  if (h > 24 || min > 59 || s > 60 || isBadHalfDayHour) return Number.NaN;
   const hours = half === undefined ? h : (h % 12) + (half === 'pm' ? 12 : 0);
   return ((hours * 60 + min) * 60 + s) * 1000;
 }

@@ -121,10 +121,10 @@ export function surveyDates(cells: readonly string[], told?: DayOrder): DateSurv
   const slips = parts.length < 10 ? 0 : Math.max(1, Math.floor(parts.length / 50));
   const nearest = Math.min(...orders.filter((order) => order.count === most).map((order) => order.spanMs));
   const months = monthOnly(parts);
-  const best = orders.filter(
-    (order) =>
-      order.count === most || (months === null && order.count >= most - slips && order.spanMs < nearest / 4),
-  );
+  const best = orders.filter((order) => {
+    const isFarTighter = months === null && order.count >= most - slips && order.spanMs < nearest / 4;
+    return order.count === most || isFarTighter;
+  });
   const isClear = parts.every((_, at) =>
     best.every((reading) => Object.is(reading.moments[at], best[0]!.moments[at])),
   );

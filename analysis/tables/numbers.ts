@@ -27,6 +27,10 @@ const notations: Record<DecimalMark, RegExp> = {
   comma: new RegExp(`^(?:\\d+|[1-9]\\d{0,2}(?:\\.\\d{3})+|[1-9]\\d{0,2}(?:${space}\\d{3})+)?(?:,\\d*)?$`),
 };
 const plainNumber = /^-?(?:0|[1-9]\d{0,14})$/;
+/**
+ * A written amount, such as `($1,200.50)`, `-3.5e2` or `12 kg`. In order, it captures: bracket, sign,
+ * prefix, bracket, sign, digits, exponent, trailing minus, bracket, suffix, bracket.
+ */
 const partsOf =
   /^(\()?([-+]?)([^\d.,()+\-\s][^\d,()+-]{0,6}?)??\s*(\()?([-+]?)\s*((?:\d[\d.,' ’]*)?\d[.,]?|[.,]\d+)(?:e([-+]?\d{1,3}))?\s*(-?)(\)?)\s*([^\d\s.,()+-][^\d()]{0,11})?(\)?)$/i;
 const oddSpaces = /[\u00a0\u2007\u2009\u202f]/g;
@@ -191,13 +195,16 @@ export function surveyNumbers(cells: readonly string[]): NumberSurvey {
       ungrouped.length === 0
         ? Math.abs(Math.log(ratioOf(grouped, sized) / 1000)) > Math.log(3)
         : ratioOf(grouped, ungrouped) < Math.sqrt(1000);
-    seen[(unclear.separator === '.') === isWhole ? 'comma' : 'point'] += 1;
+    const isPoint = unclear.separator === '.';
+    // A separator in a whole number groups thousands, so the other sign is the decimal mark.
+    const isPointDecimal = isPoint ? !isWhole : isWhole;
+    seen[isPointDecimal ? 'point' : 'comma'] += 1;
   }
   return { ...seen, count: seen.count + plain.length, unclear: isSettled ? undefined : unclear?.cell, units };
 }
 
 /** How many times as large as the others the numbers are, by their medians. */
 function ratioOf(numbers: readonly number[], others: readonly number[]): number {
-  const [one, other] = [numbers, others].map((list) => list.toSorted((a, b) => a - b)[list.length >> 1]!);
-  return one! / Math.max(1, Math.abs(other!));
+  const middleOf = (list: readonly number[]) => list.toSorted((a, b) => a - b)[list.length >> 1]!;
+  return middleOf(numbers) / Math.max(1, Math.abs(middleOf(others)));
 }

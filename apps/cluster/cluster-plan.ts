@@ -63,7 +63,7 @@ const planSchema = z.object({
   /** How many further jobs may follow the first, and how many have. */
   resubmit: z.int().optional(),
   resubmitted: z.int().optional(),
-  /** Those of its agents, as far as the head could load them. */
+  /** The skills of the cluster's agents, as far as the head node could load them. */
   skills: z.array(plannedSkillSchema).readonly().optional(),
   /** The bundle of `agents`, and its names, such as `skill discuss`. SSH hosts that are down have none. */
   code: z.object({ sha256: z.string(), names: words }).optional(),
@@ -105,7 +105,7 @@ export const hostHealthSchema = z.object({
   faults: words,
   warnings: words.optional(),
   lacksAgents: z.boolean().optional(),
-  /** It takes no deployments, because it could not confine them. */
+  /** The machine takes no deployments, because it could not confine them. */
   cannotConfine: z.boolean().optional(),
   /** The names of its agents' skills. */
   skills: words.optional(),

@@ -16,7 +16,8 @@ export function convertCell(
   types: readonly string[],
   usualMark: DecimalMark = 'point',
 ): unknown {
-  if (isBlank(cell) && types.includes('null') && !(cell && types.includes('string'))) return null;
+  const keepsSpaces = Boolean(cell) && types.includes('string');
+  if (isBlank(cell) && types.includes('null') && !keepsSpaces) return null;
   if (types.length === 0) return cell;
 
   const takesNumber = types.includes('number') || types.includes('integer');
@@ -49,7 +50,8 @@ function readPlainNumber(text: string, usualMark: DecimalMark): number | Unreada
       `has "${text}", which can be ${[...readings].join(' or ')}. Write it without groups`,
     );
   }
-  const [number] = readings.size > 1 ? [valueIn(parts, usualMark)] : readings;
+  const [firstReading] = readings;
+  const number = readings.size > 1 ? valueIn(parts, usualMark) : firstReading;
   const isRounded = parts.exponent === '' && Math.abs(number ?? 0) > Number.MAX_SAFE_INTEGER;
   return isRounded ? undefined : number;
 }

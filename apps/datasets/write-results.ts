@@ -32,7 +32,8 @@ async function writeLines(path: string, results: Results): Promise<void> {
 async function collectRows(results: Results): Promise<readonly BatchInput[]> {
   const rows: BatchInput[] = [];
   for await (const row of results) {
-    if (rows.push(row) > batchLimits.inputsMax) {
+    rows.push(row);
+    if (rows.length > batchLimits.inputsMax) {
       refuse(
         `A table has at most ${batchLimits.inputsMax.toLocaleString('en')} results.`,
         'Write JSON Lines.',

@@ -282,7 +282,8 @@ export class FeedAttempt {
       (sum, { counts }) => sum + counts.done + counts.failed + counts.unknown,
       0,
     );
-    if (this.#samples.push({ at: Date.now(), endedCount }) > samplesMax) this.#samples.shift();
+    this.#samples.push({ at: Date.now(), endedCount });
+    if (this.#samples.length > samplesMax) this.#samples.shift();
 
     const oldest = this.#samples[0]!;
     const perSecond =

@@ -165,11 +165,10 @@ function admitsAll({ name, rule }: RegisteredShare, receivers: Receivers): boole
   if (rule.audience === undefined) return true;
   if (receivers !== 'mesh' && 'rule' in receivers) return coversRule(rule, receivers.rule);
   if (receivers === 'mesh' || receivers.length === 0) return false;
-  return receivers.every(
-    (receiver) =>
-      decide(receiver, 'use', { kind: 'folder', name, ...rule }).isAllowed &&
-      !(receiver.isHosted && rule.allowsHosted === false),
-  );
+  return receivers.every((receiver) => {
+    const isBarredAsHosted = receiver.isHosted && rule.allowsHosted === false;
+    return decide(receiver, 'use', { kind: 'folder', name, ...rule }).isAllowed && !isBarredAsHosted;
+  });
 }
 
 function register({ name, folder, exclude = [], ...rule }: DeclaredShare): RegisteredShare {

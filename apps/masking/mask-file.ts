@@ -75,6 +75,7 @@ export function findSecretCells(file: string, text: string, init: MaskInit): Fou
     return [...judgeRows(file, splitRows(text, delimiter, 0), width, init)].map(toFound);
   }
   if (!text.includes('|')) return [];
+  // A table is a run of lines that contain `|` or are rules such as `+---+`.
   return [...text.matchAll(/(?:^(?:[^|\r\n]*\|.*|[-+]{3,})(?:\r?\n|$))+/gm)].flatMap(
     ({ 0: table, index }) => {
       const header = /^.*\|.*/m.exec(table)?.[0].split('|') ?? [];

@@ -80,8 +80,9 @@ export async function checkContent(
     // Credentials are ASCII, so UTF-16 differs only in its zero bytes.
     text = text.slice(-overlapChars) + (chunk as string).replaceAll('\0', '');
     const cells = hasHeader ? findSecretCells(path, text, { unmask }) : [];
+    const isUsualInCode = (kind: string) => isCode && contextualKinds.includes(kind);
     const found = [...cells, ...(await findCredentials(text, { unmask }))].find(
-      ({ kind }) => !(isCode && contextualKinds.includes(kind)),
+      ({ kind }) => !isUsualInCode(kind),
     );
     if (found !== undefined) return { rule: 'credential', reason: `contains a credential (${found.kind})` };
   }

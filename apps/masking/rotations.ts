@@ -14,6 +14,7 @@ export const withoutRotation = (file: string) =>
     .replace(packedName, '')
     .replace(/@[\da-f-]+(?=\.journal$)/, '')
     .replace(/(?<=[._-]log)\.old$/i, '')
+    // Removes the date or number of a rotation, as in `app-2024-01-31.log` and `app.log.1`.
     .replace(/(?:[-_.]\d{4}-?\d\d-?\d\d[-_.\dT]*?|\.\d+)(?=(?:\.[a-z]+)?$)/i, '');
 
 export const hasLogName = (file: string) => logName.test(withoutRotation(basename(file)));

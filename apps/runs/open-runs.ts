@@ -292,5 +292,7 @@ const isContract = (skill: object): skill is SkillContract => 'schemas' in skill
 function hasSettled(run: RunShown): boolean {
   const pause = run.kind === 'batch' ? run.batch.pause : undefined;
   const hasStopped = run.endedAt !== undefined || (run.kind === 'batch' && run.state === 'cancelled');
-  return hasStopped || (run.state === 'paused' && !(pause && passesByItself(pause)));
+  if (hasStopped) return true;
+  const resumesByItself = pause && passesByItself(pause);
+  return run.state === 'paused' && !resumesByItself;
 }

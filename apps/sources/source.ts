@@ -83,7 +83,7 @@ export interface TableHints extends TimeWindow, MaskInit {
   readonly deadlineAtMs: number;
 }
 
-/** With `columns`, it concerns only a query that uses one of them. */
+/** A gap in a table. With `columns`, the gap concerns only a query that uses one of those columns. */
 export type TableGap = Gap & { readonly columns?: readonly string[] };
 
 /** Opaque texts by which an asker recognises copies. The reply to `query` defines them. */

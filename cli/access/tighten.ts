@@ -40,7 +40,8 @@ const effects = [
 
 export function tighten(machine: string | undefined, flags: TightenFlags): Promise<void> {
   if (machine !== undefined) return changeMachines(machine, flags);
-  if ((flags.person ?? flags.undo ?? flags.serveOnly ?? flags.label) !== undefined) {
+  const hasMachineFlags = (flags.person ?? flags.undo ?? flags.serveOnly ?? flags.label) !== undefined;
+  if (hasMachineFlags) {
     throw new AmpError('AMP-1502', 'Name the machine.');
   }
   return narrowGrants(flags);
@@ -95,8 +96,10 @@ async function changeMachines(machine: string, flags: TightenFlags): Promise<voi
     if (hasKeepers) warnings.push(...(await findLostWorkers(flags, dids)));
     warnings.push(...(await describeOpenInvitations(flags, machines)));
   }
-  if (flags.json !== true) printPreview(machines, after, flags, invitedOnly);
-  if (flags.json !== true) for (const warning of warnings) print(warning);
+  if (flags.json !== true) {
+    printPreview(machines, after, flags, invitedOnly);
+    for (const warning of warnings) print(warning);
+  }
 
   const isApplied = machines.length > 0 && (await isConfirmed(flags));
   const unheard = new Map<string, MeshChanged['unheard'][number]>();

@@ -25,7 +25,8 @@ export async function readAgentSources(
     model ??= { ...(await askForModel(path, flags)), key: flags.key };
     sources.push(...imported.agents.map((fields) => ({ path, text: stringify({ ...fields, model }) })));
   }
-  if (model === undefined && (flags.url ?? flags.model ?? flags.key) !== undefined) {
+  const hasModelFlags = (flags.url ?? flags.model ?? flags.key) !== undefined;
+  if (model === undefined && hasModelFlags) {
     throw new AmpError(
       'AMP-1502',
       '--url, --model and --key apply only to CrewAI and Claude Code files. In an agent file, set the field `model`.',

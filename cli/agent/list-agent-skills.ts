@@ -16,7 +16,7 @@ export async function listAgentSkills(agent: Agent, text: string): Promise<reado
   const working = agents.filter(({ isOnline, capabilities }) => isOnline && capabilities.length > 0);
   const names = new Set(working.map(({ name }) => nameSkillAfter(name)));
 
-  // Only its name finds such a skill.
+  // A skill that stands for a whole agent can be found only by its name.
   const skills: SkillContract[] = [];
   await runEach([...names], { concurrency: lookupsAtOnce }, async (name) => {
     const { contracts, isAgentSkill } = await findContracts(agent, name);

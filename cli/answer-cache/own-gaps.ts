@@ -19,7 +19,8 @@ export function listOwnGaps(mesh: string): readonly OwnGap[] {
 export function updateOwnGaps(mesh: string, question: string, isGap: boolean): void {
   const before = listOwnGaps(mesh);
   const others = before.filter((gap) => gap.question !== question);
-  if (isGap === others.length < before.length) return;
+  const wasGap = others.length < before.length;
+  if (isGap === wasGap) return;
   const gaps = isGap ? [...others, { question, at: Date.now() }].slice(-gapsMax) : others;
   openAnswerFiles().save(bucket, mesh, JSON.stringify(gaps));
 }

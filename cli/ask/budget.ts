@@ -11,7 +11,8 @@ export function parseBudget(said: string, flag = '--budget'): Spending {
     const kind = kinds.find((kind) => kind === name);
     const amount = Number(value);
     const isWhole = kind === 'cost' || Number.isSafeInteger(amount);
-    if (kind === undefined || !(amount > 0) || !Number.isFinite(amount) || !isWhole) {
+    const isPositive = amount > 0;
+    if (kind === undefined || !isPositive || !Number.isFinite(amount) || !isWhole) {
       throw new AmpError(
         'AMP-1502',
         `${flag} takes tokens=NUMBER,cost=NUMBER,calls=NUMBER, one or more of them, not "${said}".`,

@@ -32,7 +32,7 @@ export function summariseJob(result: RecalledResult, intent: string, answer: Job
         ? null
         : {
             ...result.spent,
-            by: result.spent.by.map(({ agent, ...one }) => ({ name: nameOf(agent), ...one })),
+            by: result.spent.by.map(({ agent, ...spent }) => ({ name: nameOf(agent), ...spent })),
           },
     offers: result.offers.map(({ name, confidence, similarity, offer, provides }) => ({
       name,

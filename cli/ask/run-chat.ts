@@ -267,7 +267,8 @@ async function uploadFile(node: NodeAccess, path: string): Promise<Files[number]
 
 function showTurn(turn: ChatTurn, isJson: boolean): void {
   const { state, answer, draft, error } = turn;
-  if (!process.stdin.isTTY && !(answer && isWorkDone(answer))) process.exitCode = exitCodes.failure;
+  const hasSucceeded = () => answer && isWorkDone(answer);
+  if (!process.stdin.isTTY && !hasSucceeded()) process.exitCode = exitCodes.failure;
   if (isJson) return print(json(turn));
   if (answer ?? draft) print('', block(showMarkdown(answer?.text ?? draft!, process.stdout)), '');
   const ending = {

@@ -165,6 +165,7 @@ export async function chooseProtected(
 
 /** No worker can supply a program on the `PATH`. @throws AmpError AMP-1502 if the shell missed one that `command` names */
 function checkInstalled(command: string, log = ''): void {
+  // Captures the program in a shell's message, such as `sh: line 1: pytest: command not found`.
   const [, name] = /sh: (?:(?:line )?\d+: )?([\w.+-]+): (?:command )?not found$/.exec(log) ?? [];
   // A command that activates a virtual environment has a `PATH` of its own.
   if (name === undefined || /activate|PATH=/.test(command) || !command.split(/[\s;&|()]+/).includes(name)) {

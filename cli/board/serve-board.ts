@@ -105,7 +105,7 @@ function runCodingAgent(
     about: { task: task.text, from: task.owner },
     onNotice(text) {
       note(`${task.id} ${text}`);
-      // One subject, so that many permission requests do not displace the task's other notes.
+      // All notices share one subject, so that many permission requests do not displace the task's other notes.
       board
         .call('tell', { id: task.id, about: 'permission', text })
         .catch((error: unknown) => note(reasonOf(error)));

@@ -100,7 +100,8 @@ export async function addParts(order: HostOrder): Promise<{ faults: string[]; ca
   const faults = lacksAgents(order) ? [`${agents} has no agent file on this host.`] : [];
   const addFault = (error: unknown) => faults.push(describeFailure(error));
   for (const { name, kind, target } of faults.length === 0 ? ((await askService())?.parts ?? []) : []) {
-    if (kind === 'agent' && dirname(target) === agents && (isDeployed || !existsSync(target))) {
+    const isStale = () => isDeployed || !existsSync(target);
+    if (kind === 'agent' && dirname(target) === agents && isStale()) {
       await remove(name);
     }
   }

@@ -204,7 +204,8 @@ const isRemoved = (owner: string) => isRemovedShare(folderOfAgent(owner));
 /** @throws AmpError AMP-1502 */
 function findChanged(name: string | undefined, flags: SetFlags): readonly string[] {
   if (name !== undefined) return findFolders(name);
-  if (flags.team === undefined || (flags.with ?? flags.readers ?? flags.hosted) !== undefined) {
+  const hasShareFlags = (flags.with ?? flags.readers ?? flags.hosted) !== undefined;
+  if (flags.team === undefined || hasShareFlags) {
     throw new AmpError('AMP-1502', 'Name a share. Only --team applies to all.');
   }
   const all = listSharedFolders().filter(
@@ -241,7 +242,8 @@ async function set(name: string | undefined, flags: SetFlags): Promise<void> {
     );
     // Taking access away must work without a node.
     if (flags.force !== true) await checkNames(added, flags);
-    const [options, chosen] = flags.open === true ? [{}, {}] : [given, rule];
+    const options = flags.open === true ? {} : given;
+    const chosen = flags.open === true ? {} : rule;
     await refuseBreakingChange(
       flags,
       planAudience(folderOfAgent(owner), flags.open ? undefined : rule.audience),

@@ -85,30 +85,37 @@ async function list(flags: ApprovalFlags): Promise<void> {
 
 /** Prints the full question and action, because the reader decides based on them. */
 async function show(id: string, flags: ApprovalFlags): Promise<void> {
-  const one = await findOne(flags, id);
-  if (flags.json === true) return print(json(one));
+  const approval = await findOne(flags, id);
+  if (flags.json === true) return print(json(approval));
   const field = (label: string, value: string) => print(`${label.padEnd(9)} ${printableLine(value)}`);
-  print('question', block(one.question, quoted));
-  field('from', `${one.fromName ?? ''} ${one.from}`);
-  if (one.tokenName !== undefined) field('token', one.tokenName);
-  if (one.why !== undefined) field('why', one.why);
-  for (const option of one.options) field('option', option);
-  const message = readHeld(one);
+  print('question', block(approval.question, quoted));
+  field('from', `${approval.fromName ?? ''} ${approval.from}`);
+  if (approval.tokenName !== undefined) field('token', approval.tokenName);
+  if (approval.why !== undefined) field('why', approval.why);
+  for (const option of approval.options) field('option', option);
+  const message = readHeld(approval);
   if (message !== undefined) {
     const { id: _, mesh: _mesh, from: _from, name: _name, sig: _sig, at: _at, ...said } = message;
-    field('touches', describeTarget(one));
+    field('touches', describeTarget(approval));
     print('would say', block(JSON.stringify(said, null, 2), quoted));
   } else {
-    if (one.space !== undefined) field('space', one.space);
+    if (approval.space !== undefined) field('space', approval.space);
     // Print the arguments as YAML, which keeps the line breaks of multi-line text.
-    if (typeof one.opinions === 'object' && one.opinions !== null && 'arguments' in one.opinions) {
-      print('would call', block(stringify(one.opinions, { lineWidth: 0 }).trimEnd(), quoted));
-    } else if (one.opinions !== undefined) {
-      print('opinions', block(JSON.stringify(one.opinions, null, 2), quoted));
+    if (
+      typeof approval.opinions === 'object' &&
+      approval.opinions !== null &&
+      'arguments' in approval.opinions
+    ) {
+      print('would call', block(stringify(approval.opinions, { lineWidth: 0 }).trimEnd(), quoted));
+    } else if (approval.opinions !== undefined) {
+      print('opinions', block(JSON.stringify(approval.opinions, null, 2), quoted));
     }
   }
-  if (one.answer !== undefined) {
-    field('answer', one.answer.isWithdrawn ? summariseAnswer(one.answer) : JSON.stringify(one.answer));
+  if (approval.answer !== undefined) {
+    field(
+      'answer',
+      approval.answer.isWithdrawn ? summariseAnswer(approval.answer) : JSON.stringify(approval.answer),
+    );
   }
 }
 
@@ -134,23 +141,23 @@ function readHeld({ held }: PendingApproval): Envelope | undefined {
 
 async function answer(id: string, verdict: 'approve' | 'deny', flags: ApprovalFlags): Promise<void> {
   const node = findNodes(flags, 'operator')[0]!;
-  const one = await findOne(flags, id);
+  const approval = await findOne(flags, id);
   const { option, reason } = flags;
-  if (option !== undefined && !one.options.includes(option)) {
-    throw new AmpError('AMP-1502', `--option must be one of ${one.options.join(', ')}.`, { option });
+  if (option !== undefined && !approval.options.includes(option)) {
+    throw new AmpError('AMP-1502', `--option must be one of ${approval.options.join(', ')}.`, { option });
   }
   const post = () =>
-    request(node, `/approvals/${one.id}`, {
+    request(node, `/approvals/${approval.id}`, {
       method: 'POST',
       headers: { 'content-type': 'application/json' },
       body: JSON.stringify({ verdict, option, reason }),
     });
   const body =
-    one.run === undefined
+    approval.run === undefined
       ? await (await post()).json()
-      : await (await loadFlows()).answerInRun(one, { verdict, option, reason }, flags);
+      : await (await loadFlows()).answerInRun(approval, { verdict, option, reason }, flags);
   const done = verdict === 'approve' ? 'approved' : 'denied';
-  print(flags.json === true ? json(body) : `${done}: ${printableLine(one.question)}`);
+  print(flags.json === true ? json(body) : `${done}: ${printableLine(approval.question)}`);
 }
 
 /** Finds an approval by its id or an id prefix. */

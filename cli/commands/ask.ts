@@ -207,7 +207,8 @@ async function runCommand(said: string | undefined, flags: AskFlags): Promise<vo
   else if (isLabelling) usualTimeout = '20d';
 
   const seconds = readSpanMs('--timeout', flags.timeout ?? usualTimeout)! / 1_000;
-  if (!(seconds > 0)) {
+  const isPositive = seconds > 0;
+  if (!isPositive) {
     throw new AmpError('AMP-1502', `--timeout must be a time like 120s or 5m, not "${flags.timeout}".`);
   }
   const { intent: typed, attach: given } = await readIntent(said, flags.attach ?? []);
@@ -237,9 +238,10 @@ async function runCommand(said: string | undefined, flags: AskFlags): Promise<vo
   const needs = parseNeeds(flags.needs);
   const ageMsMax = readMaxAge(flags.maxAge ?? (process.env.AMPMESH_MAX_AGE || undefined));
   const agents = flags.agent?.split(',').map((name) => name.trim());
+  const hasConstraints = (needs ?? agents ?? earlier ?? team.vote ?? team.each) !== undefined;
   const recall = {
     ageMsMax,
-    isFresh: flags.fresh === true || (needs ?? agents ?? earlier ?? team.vote ?? team.each) !== undefined,
+    isFresh: flags.fresh === true || hasConstraints,
     isShared: flags.share === true,
   };
   const isJson = flags.json === true;

@@ -136,10 +136,9 @@ async function callOnce(id: string, text: string | undefined, flags: SkillFlags)
   for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => cancelled.abort(new Error(reason)));
 
   const { key, delay, idempotencyKey, detach, timeout, environment, user, showTexts } = flags;
-  if (
-    !id.includes('/') ||
-    (key ?? delay ?? idempotencyKey ?? detach ?? timeout ?? environment ?? user ?? showTexts) !== undefined
-  ) {
+  const hasCallFlags =
+    (key ?? delay ?? idempotencyKey ?? detach ?? timeout ?? environment ?? user ?? showTexts) !== undefined;
+  if (!id.includes('/') || hasCallFlags) {
     return (await import('../runs/call-skill.ts')).callSkill(id, text, flags, cancelled.signal);
   }
 

@@ -83,7 +83,8 @@ async function testAgent(command: readonly string[], flags: Flags): Promise<void
 }
 
 async function readSkill({ skill: name, input, stream, team, plain }: Flags) {
-  if ((name ?? input ?? stream ?? team) === undefined) return undefined;
+  const hasNoSkillFlags = (name ?? input ?? stream ?? team) === undefined;
+  if (hasNoSkillFlags) return undefined;
   if (name === undefined || input === undefined || plain) {
     throw new AmpError('AMP-1502', 'To test a typed skill, give --skill and --input, and omit --plain.');
   }

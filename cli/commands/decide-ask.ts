@@ -97,7 +97,8 @@ async function runCommand(question: string, flags: AskFlags): Promise<void> {
   }
   const ballotSeconds = readSpanMs('--ballot-seconds', flags.ballotSeconds)! / 1_000;
   const phaseSeconds = readSpanMs('--phase-seconds', flags.phaseSeconds)! / 1_000;
-  if (!(ballotSeconds > 0 && phaseSeconds > 0)) {
+  const arePositive = ballotSeconds > 0 && phaseSeconds > 0;
+  if (!arePositive) {
     throw new AmpError('AMP-1502', '--ballot-seconds and --phase-seconds must be above zero.');
   }
   const count = readCount('--count', flags.count);

@@ -134,7 +134,8 @@ async function chooseModel({ agent, url, model: name, temperature }: EvalFlags) 
     listModels(await resolveModel(readAgentFile(agent ?? 'flags.yaml', text)))[0]!,
   );
   if (temperature === undefined) return choice;
-  if (!(Number(temperature) >= 0 && Number(temperature) <= 2)) {
+  const isInRange = Number(temperature) >= 0 && Number(temperature) <= 2;
+  if (!isInRange) {
     throw new AmpError('AMP-1502', '--temperature must be from 0 to 2.');
   }
   return { ...choice, temperature: Number(temperature) };

@@ -200,7 +200,8 @@ function showEntities(found: SpaceAnswer, flags: MemoryFlags): void {
 /** Prints what the graph knows about a problem. It exits with 1 if nothing is known, so that scripts can test this. */
 async function showKnown(problem: string, flags: MemoryFlags & { readonly min: string }): Promise<void> {
   const min = Number(flags.min);
-  if (!(min >= 0 && min <= 1)) {
+  const isInRange = min >= 0 && min <= 1;
+  if (!isInRange) {
     throw new AmpError('AMP-1502', `"${flags.min}" is not a similarity from 0 to 1.`, { flag: '--min' });
   }
   const found = await askSpace(flags, 'known', { filter: { min }, text: problem });
@@ -214,12 +215,12 @@ async function showOpen(flags: MemoryFlags): Promise<void> {
 
 async function show(entity: string, flags: MemoryFlags): Promise<void> {
   const { items, explain } = await askSpace(flags, 'graph', { filter: { ids: [entity] } });
-  const [one] = items;
-  if (one === undefined) {
+  const [firstItem] = items;
+  if (firstItem === undefined) {
     throw new AmpError('AMP-1706', `The space ${flags.space} has no ${entity}.`, { entity });
   }
-  if (flags.json === true) return print(json({ ...one, conflicts: explain.conflicts }));
-  print(json({ ...one, conflicts: explain.conflicts }, 2));
+  if (flags.json === true) return print(json({ ...firstItem, conflicts: explain.conflicts }));
+  print(json({ ...firstItem, conflicts: explain.conflicts }, 2));
 }
 
 async function history(entity: string | undefined, flags: MemoryFlags): Promise<void> {

@@ -62,7 +62,8 @@ export function addQueryCommand(program: Command): void {
 async function query(words: readonly string[], flags: QueryFlags): Promise<void> {
   const { whole, explain, merge, contains } = flags;
   if (words.length === 0) {
-    if ((whole ?? explain ?? merge ?? contains ?? flags.csv) !== undefined) {
+    const hasQueryFlags = (whole ?? explain ?? merge ?? contains ?? flags.csv) !== undefined;
+    if (hasQueryFlags) {
       throw new AmpError('AMP-1502', '--whole, --explain, --merge, --contains and --csv need a query.');
     }
     const catalogue = await runOperation(flags, 'catalogue', readScope(flags));

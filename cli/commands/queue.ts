@@ -400,7 +400,9 @@ async function changeTasks(
   change: Queue['retry'],
   state: 'dead' | 'failed' = 'dead',
 ): Promise<void> {
-  if ((id === '') !== (flags.dead === true)) {
+  const namesTask = id !== '';
+  const wantsAllDead = flags.dead === true;
+  if (namesTask === wantsAllDead) {
     throw new AmpError('AMP-1502', 'Name one task, or use --dead for all dead letters.');
   }
   const ids = id === '' ? await Array.fromAsync(listInState(queue, state), (task) => task.id) : [id];

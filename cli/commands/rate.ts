@@ -134,7 +134,8 @@ async function rateCompletion(given: string | undefined, flags: RateFlags): Prom
 }
 
 async function resetRecords(given: string | undefined, flags: RateFlags): Promise<void> {
-  if (flags.reset === undefined || (given ?? flags.job ?? flags.completion ?? flags.answer) !== undefined) {
+  const hasScoreArguments = (given ?? flags.job ?? flags.completion ?? flags.answer) !== undefined;
+  if (flags.reset === undefined || hasScoreArguments) {
     throw new AmpError('AMP-1502', 'Give --reset a skill, optionally --agent, and no score.');
   }
 
@@ -152,10 +153,10 @@ async function resetRecords(given: string | undefined, flags: RateFlags): Promis
 
 async function rate(given: string | undefined, flags: RateFlags): Promise<void> {
   if ((flags.reset ?? flags.agent) !== undefined) return resetRecords(given, flags);
-  if (
-    (given === undefined) === (flags.answer === undefined) ||
-    (flags.completion === undefined ? flags.answer : flags.job) !== undefined
-  ) {
+  const hasScore = given !== undefined;
+  const hasAnswer = flags.answer !== undefined;
+  const misplacedFlag = flags.completion === undefined ? flags.answer : flags.job;
+  if (hasScore === hasAnswer || misplacedFlag !== undefined) {
     throw new AmpError(
       'AMP-1502',
       'Give a score: good, bad or a number from 0 to 1. With --completion, give either a score or --answer, and no --job.',

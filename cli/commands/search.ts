@@ -74,9 +74,10 @@ export function addSearchCommand(program: Command): void {
 async function search(words: readonly string[], flags: SearchFlags, command: Command): Promise<void> {
   const text = words.join(' ');
   if (words.length === 0 && flags.tail !== true) command.error("error: missing required argument 'text'");
-  if (
-    (flags.grep ?? flags.regex ?? flags.tail ?? flags.open ?? flags.ignoreCase ?? flags.context) !== undefined
-  ) {
+  const hasLineFlags =
+    (flags.grep ?? flags.regex ?? flags.tail ?? flags.open ?? flags.ignoreCase ?? flags.context) !==
+    undefined;
+  if (hasLineFlags) {
     const given = (name: 'limit' | 'timeout') =>
       command.getOptionValueSource(name) === 'default' ? undefined : flags[name];
     const { searchLines } = await import('../sources/search-lines.ts');

@@ -106,7 +106,8 @@ function addDefaults(flags: Partial<TokenFlags>): TokenFlags {
 export async function createToken(flags: TokenFlags): Promise<void> {
   const expiresAt = readEnd(flags.until, Date.now());
   const limits = await readLimits(flags);
-  if ((flags.may ?? flags.skills ?? limits) === undefined) {
+  const grantsNothing = (flags.may ?? flags.skills ?? limits) === undefined;
+  if (grantsNothing) {
     throw new AmpError(
       'AMP-1502',
       'Give the token’s permissions with --may, its skills with --skills, or a guest’s folders with --folders.',
@@ -150,7 +151,8 @@ async function readBudget({ budget, per }: TokenFlags) {
 
 /** Names are resolved now, so that an agent that takes such a name later is not included. */
 async function readLimits(flags: TokenFlags): Promise<GuestLimits | undefined> {
-  if ((flags.folders ?? flags.agents ?? flags.tools) === undefined) return undefined;
+  const hasNoLimits = (flags.folders ?? flags.agents ?? flags.tools) === undefined;
+  if (hasNoLimits) return undefined;
   const online = (await callAsOperator<AttachedAgent[]>(flags, 'GET /agents')).filter(
     (agent) => agent.isOnline,
   );
@@ -164,11 +166,8 @@ async function readLimits(flags: TokenFlags): Promise<GuestLimits | undefined> {
     );
     const found = [...new Map(lasting.map((agent) => [agent.did, agent])).values()];
     const names = found.map(({ name }) => name);
-    if (
-      found.length > 0 &&
-      new Set(names).size === names.length &&
-      (found.length === 1 || !names.join().includes('/'))
-    ) {
+    const areDistinct = new Set(names).size === names.length;
+    if (found.length > 0 && areDistinct && (found.length === 1 || !names.join().includes('/'))) {
       return found.map(({ did }) => did);
     }
     const problem =
@@ -177,9 +176,8 @@ async function readLimits(flags: TokenFlags): Promise<GuestLimits | undefined> {
         : 'is the name of several agents, so give a full name or a DID';
     throw new AmpError('AMP-1502', `"${wanted}" ${problem}. See \`ampmesh agents\`.`);
   };
-  const [folders = [], agents = []] = [flags.folders, flags.agents].map((list) =>
-    splitList(list).flatMap(find),
-  );
+  const folders = splitList(flags.folders).flatMap(find);
+  const agents = splitList(flags.agents).flatMap(find);
   return { folders, agents, tools: splitList(flags.tools) };
 }
 

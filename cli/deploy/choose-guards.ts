@@ -47,7 +47,10 @@ export function listTakenNames({
     .flatMap(([by, names]) => Array.from(names.difference(own), (name) => ({ name, by })));
 }
 
-/** The skills of agents that `add` or a program runs. Once a deployment has replicas, its own would look the same. */
+/**
+ * The skills of agents that `add` or a program runs. Returns none if the deployment already has replicas, because its
+ * own skills could not be told from the others.
+ */
 async function listUndeployedSkills({
   agent,
   deployment,

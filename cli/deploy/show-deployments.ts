@@ -162,15 +162,13 @@ export function showReplicaLogs(name: string, count: number, isFollowing: boolea
     await survey.callRoll();
     const { plans } = await survey.describe();
     const found = plans.flatMap((plan) =>
-      listDeployments(plan).flatMap((deployment) =>
-        deployment.name === name ? { plan, one: deployment } : [],
-      ),
+      listDeployments(plan).flatMap((deployment) => (deployment.name === name ? { plan, deployment } : [])),
     );
     if (found.length === 0) return false;
     const cursors = new Map<string, number>();
     const failures = new Set<string>();
     for (let wanted = count; ; wanted = Number.MAX_SAFE_INTEGER) {
-      const hosts = found.flatMap(({ plan, one }) => listHosts(plan, one, survey.watch.list()));
+      const hosts = found.flatMap(({ plan, deployment }) => listHosts(plan, deployment, survey.watch.list()));
       if (hosts.length === 0 && !isFollowing) {
         throw new AmpError(
           'AMP-1408',

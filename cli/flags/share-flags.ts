@@ -148,11 +148,14 @@ async function readModelOptions(flags: ShareFlags) {
 function readPrice(text: string | undefined): object | undefined {
   const order = ['in', 'out', 'cacheRead', 'cacheWrite', 'cacheWriteLong', 'reasoning'];
   const entries = listOf(text)?.map((part, at) => {
-    const [name, value] = part.includes('=') ? part.split('=') : [order[at] ?? part, part];
+    const isNamed = part.includes('=');
+    const name = isNamed ? part.split('=')[0] : (order[at] ?? part);
+    const value = isNamed ? part.split('=')[1] : part;
     return [name, value === '' ? Number.NaN : Number(value)];
   });
   const price = entries && Object.fromEntries(entries);
-  if (price !== undefined && !(price.in >= 0 && price.out >= 0)) {
+  const isValid = price === undefined || (price.in >= 0 && price.out >= 0);
+  if (!isValid) {
     throw new AmpError(
       'AMP-1502',
       `--price takes two numbers, for a million input and a million output tokens, such as 3,15. It got "${text}".`,

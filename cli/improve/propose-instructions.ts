@@ -49,14 +49,14 @@ function describeTask({ can, instructions, attempts, feedback }: ProposalTask): 
     `The agent's job: ${can}`,
     `Its current instructions:\n<instructions>\n${instructions}\n</instructions>`,
     'It answered these cases. A check looks for whole words, in upper or lower case. The final answer is the last line.',
-    ...attempts.flatMap(({ case: one, text, result }, at) => [
+    ...attempts.flatMap(({ case: example, text, result }, at) => [
       `## Case ${at + 1}: ${result}`,
-      ...(one.facts.length > 0
-        ? [{ label: 'facts given with the question', text: one.facts.join('\n\n') }]
+      ...(example.facts.length > 0
+        ? [{ label: 'facts given with the question', text: example.facts.join('\n\n') }]
         : []),
-      { label: 'question', text: describeQuestion(one) },
+      { label: 'question', text: describeQuestion(example) },
       { label: 'the agent’s answer', text },
-      { label: 'checks', text: describeChecks(one) },
+      { label: 'checks', text: describeChecks(example) },
     ]),
     ...feedback.flatMap(({ question, answer, rating, correction }, at) => [
       `## Feedback ${at + 1}: a user ${correction === undefined ? `rated this earlier answer ${rating} on a scale from 0 to 1` : 'corrected this earlier answer'}`,

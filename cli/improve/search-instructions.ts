@@ -77,7 +77,8 @@ export async function searchInstructions(init: SearchInit): Promise<SearchResult
 
   async function tryProposal(parent: Candidate, round: number): Promise<string> {
     const before = await findMistakes(parent);
-    if (!hasMistake(before) && !(init.hasFeedback && parent === original)) {
+    const mayUseFeedback = init.hasFeedback && parent === original;
+    if (!hasMistake(before) && !mayUseFeedback) {
       return 'no training case is answered wrongly';
     }
     const answered = before.filter(({ result }) => result !== 'failed');

@@ -35,7 +35,7 @@ export async function findLanBlock(
   const [, , host = '', , port] =
     problems
       .map(({ unrouted = '' }) => unrouted.split('/'))
-      .find(([, , one = '']) => isPrivateAddress(one)) ?? [];
+      .find(([, , address = '']) => isPrivateAddress(address)) ?? [];
   if (port === undefined || !(await system.canDial(host, Number(port)))) return [];
   const what = `macOS blocks the service from the local network: this terminal reaches ${host}, and the node does not.`;
   const todo =

@@ -92,7 +92,8 @@ export async function addTasks(name: string, said: readonly string[], flags: Add
   }
   if (cron !== undefined && id === undefined) throw new AmpError('AMP-1502', 'Name the schedule with --id.');
   if (overlap !== undefined && cron === undefined) throw new AmpError('AMP-1502', '--overlap needs --cron.');
-  if (cron !== undefined && (after ?? keys ?? flags.on) !== undefined) {
+  const hasTaskOnlyFlags = (after ?? keys ?? flags.on) !== undefined;
+  if (cron !== undefined && hasTaskOnlyFlags) {
     throw new AmpError('AMP-1502', '--cron cannot be combined with --after, --keys or --on.');
   }
   if (flags.files === true && (flags.parse ?? cron) !== undefined) {

@@ -57,6 +57,6 @@ export async function asPerson(
 }
 
 export function showSpan(ms: number): string {
-  const [unit, size] = Object.entries(durationUnitsMs).find(([, one]) => ms >= one) ?? ['s', 1_000];
+  const [unit, size] = Object.entries(durationUnitsMs).find(([, unitMs]) => ms >= unitMs) ?? ['s', 1_000];
   return `${Number((ms / size).toFixed(1))}${unit}`;
 }

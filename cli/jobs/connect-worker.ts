@@ -15,7 +15,8 @@ export async function ensureNode(flags: NodeChoice): Promise<void> {
 
 /** The name of the node that a command uses, if that runs on this machine and was given one. Otherwise the host's name. */
 export function findMachineName(flags: NodeChoice): string {
-  const [node] = listLocalNodes().length === 0 ? [] : findNodes(flags, 'agent');
+  const nodes = listLocalNodes().length === 0 ? [] : findNodes(flags, 'agent');
+  const [node] = nodes;
   return node?.keyFile === undefined || node.name === 'node' ? hostname() : node.name;
 }
 

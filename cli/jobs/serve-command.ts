@@ -34,7 +34,8 @@ async function hasBoardHere(flags: ServeFlags): Promise<boolean> {
 
 export async function serveCommand(name: string, words: readonly string[], flags: ServeFlags): Promise<void> {
   const hasBoardFlags = (flags.acp ?? flags.agent ?? flags.setup ?? flags.timeout) !== undefined;
-  if (hasBoardFlags || boardNamePattern.test(name) || (name === 'board' && (await hasBoardHere(flags)))) {
+  const isLocalBoard = async () => name === 'board' && (await hasBoardHere(flags));
+  if (hasBoardFlags || boardNamePattern.test(name) || (await isLocalBoard())) {
     return (await import('../board/serve-board.ts')).serveBoardCommand(name, words, flags);
   }
   if (words.length === 0) {

@@ -80,8 +80,12 @@ async function listKeys(link: QueueLink, flags: KeyFlags): Promise<void> {
   const rows: string[][] = [];
 
   for await (const { key, bytes } of link.page<KeyShown>('keys', {})) {
-    if (flags.json === true) print(json({ key, bytes }));
-    else if (rows.push([key, String(bytes)]) > shownMax) break;
+    if (flags.json === true) {
+      print(json({ key, bytes }));
+      continue;
+    }
+    rows.push([key, String(bytes)]);
+    if (rows.length > shownMax) break;
   }
 
   if (flags.json !== true) {

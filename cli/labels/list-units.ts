@@ -36,7 +36,8 @@ const fileBytesMax = 100 * 2 ** 20;
 export async function listUnits(paths: readonly string[], init: UnitsInit): Promise<readonly Unit[]> {
   const units: Unit[] = [];
   function add(unit: Unit): void {
-    if (units.push(unit) > unitsMax) throw tooMany();
+    units.push(unit);
+    if (units.length > unitsMax) throw tooMany();
   }
   for (const file of await readAttachFlag(paths, unitsMax)) {
     if (file.bytes > fileBytesMax) {

@@ -27,7 +27,8 @@ export function readItemRows(path: string, bytes: Uint8Array) {
     first > start &&
     header?.some((name) => name.startsWith(' ')) === false &&
     table!.records.slice(start).every((row) => row.length === header.length || row.join('').trim() === '');
-  const [records, headerAt] = isTitled ? [table!.records, start] : [joinSingleColumn(table), 0];
+  const records = isTitled ? table!.records : joinSingleColumn(table);
+  const headerAt = isTitled ? start : 0;
   const columns = records[headerAt] ?? [];
   // Ids and ratings add up by chance, so an item is left out only if a cell says nothing but "Total".
   const isLabelled = (number: number) => records[number - 1]!.some((cell) => isTotalLabel(cell, true));

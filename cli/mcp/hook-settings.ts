@@ -67,5 +67,7 @@ function isOwnHook(item: unknown, event: string): boolean {
   const commands: unknown = fieldsOf(item).hooks ?? [item];
   if (!Array.isArray(commands) || commands.length !== 1) return false;
   const line = String(fieldsOf(commands[0]).command);
-  return ownPattern.test(line) && line.endsWith(' wait') === (event === 'wait');
+  const waits = line.endsWith(' wait');
+  const shouldWait = event === 'wait';
+  return ownPattern.test(line) && waits === shouldWait;
 }

@@ -235,11 +235,11 @@ function showChanges(
   }
   plan(`${title}: ${file}`, () => {
     const change = planChange(settings, '', entry && toEntry(entry), hook);
-    for (const [sign, one] of [
+    for (const [sign, version] of [
       ['-', change?.before],
       ['+', change?.after],
     ]) {
-      if (one !== undefined) print(`  ${sign} ${servers}.ampmesh = ${JSON.stringify(one)}`);
+      if (version !== undefined) print(`  ${sign} ${servers}.ampmesh = ${JSON.stringify(version)}`);
     }
     if (change !== undefined && hook !== undefined && hooks?.file === file) showHooks(hooks);
     return change?.write;

@@ -85,7 +85,8 @@ function planEdit(
       replaceFile(undoPath, JSON.stringify({ ...first, written }));
       return replaceFile(path, changed);
     }
-    if (isUntouched ? undo.bytes === undefined : changed.length === 0) rmSync(path);
+    const leavesNothing = isUntouched ? undo.bytes === undefined : changed.length === 0;
+if (leavesNothing) rmSync(path);
     else replaceFile(path, isUntouched ? Buffer.from(undo.bytes!, 'base64') : changed);
     rmSync(undoPath, { force: true });
   };

@@ -185,7 +185,8 @@ async function collectInputs(
   for (const file of files) {
     for await (const row of readInputs(file, skill, init)) {
       charCount += JSON.stringify([row.input, row.kept]).length;
-      if (read.push(row) * repeat <= inputsMax && charCount * repeat <= bytesMax) continue;
+      read.push(row);
+      if (read.length * repeat <= inputsMax && charCount * repeat <= bytesMax) continue;
 
       const what = `One batch has at most ${inputsMax.toLocaleString('en')} inputs, and ${bytesMax / 2 ** 20} MiB.`;
       throw new AmpError(

@@ -109,7 +109,8 @@ export async function showRun(
   const refuse = (what: string) => new AmpError('AMP-1502', what);
   if (number !== undefined && others.length > 0) throw refuse('--input takes one batch.');
   if (budget !== undefined && judge === undefined) throw refuse('--budget needs --judge.');
-  if (!isScored && (worse === false || (min ?? field ?? by ?? others[1]) !== undefined)) {
+  const hasScoringArguments = (min ?? field ?? by ?? others[1]) !== undefined;
+  if (!isScored && (worse === false || hasScoringArguments)) {
     throw refuse('--min, --no-worse, --field, --by and a third batch need --expect or --judge.');
   }
 

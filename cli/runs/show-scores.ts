@@ -32,7 +32,8 @@ const rowsShown = 20;
 export async function showScores(runs: Runs, names: readonly string[], flags: ScoreFlags) {
   const { expect, field, judge, worse } = flags;
   const min = Number(flags.min ?? 0);
-  if (!(min >= 0 && min <= 1) || flags.min === '') {
+  const isShare = min >= 0 && min <= 1;
+  if (!isShare || flags.min === '') {
     throw new AmpError('AMP-1502', '--min takes a share from 0 to 1.');
   }
 

@@ -85,11 +85,8 @@ async function addTarget(target: string | undefined, given: AddFlags): Promise<v
   const isServer =
     (flags.mcp ?? flags.serve) !== undefined ||
     (target !== undefined && isModelServer(target) && !existsSync(target));
-  if (
-    flags.source === undefined &&
-    (isAgent || isServer) &&
-    (flags.dryRun ?? flags.tables ?? flags.mask) !== undefined
-  ) {
+  const hasFolderFlags = (flags.dryRun ?? flags.tables ?? flags.mask) !== undefined;
+  if (flags.source === undefined && (isAgent || isServer) && hasFolderFlags) {
     throw new AmpError(
       'AMP-1502',
       '--dry-run, --tables and --mask are for a folder, a file of data or a database.',
@@ -284,7 +281,8 @@ export async function addCommand(first: string, typed: AddFlags): Promise<void> 
   const words = given.slice(given.findIndex((word, at) => word === first && !isValue(at)));
   const own = words.includes('--') ? words.slice(0, words.indexOf('--')) : words;
   const [, verb, subject] = own;
-  if (first !== 'land' && verb !== 'serve' && !(first === 'agent' && verb === 'run')) {
+  const isAgentRun = first === 'agent' && verb === 'run';
+  if (first !== 'land' && verb !== 'serve' && !isAgentRun) {
     throw new AmpError('AMP-1502', 'A service can run "queue serve", "land", "agent run" and "agent serve".');
   }
   if (own.some((word) => /^--(env|with|daily|token)(=|$)/.test(word))) {

@@ -32,7 +32,8 @@ export async function invite(label: string | undefined, flags: InviteFlags): Pro
   if (!/^[1-9]\d{0,3}$/.test(flags.uses)) {
     throw new AmpError('AMP-1502', `--uses must be from 1 to 9999, not "${flags.uses}".`);
   }
-  if ((flags.person ?? flags.serveOnly ?? flags.trusted) === undefined) {
+  const isUndecided = (flags.person ?? flags.serveOnly ?? flags.trusted) === undefined;
+  if (isUndecided) {
     return invite(label, { ...flags, ...(await askForFlag(flags)) });
   }
 

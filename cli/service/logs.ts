@@ -81,7 +81,8 @@ function refuseUnknownName(name: string): void {
 async function showDeployedLogs(name: string, count: number, isFollowing: boolean): Promise<boolean> {
   const isLocal =
     reservedNames.includes(name) || (await askService())?.parts.some((part) => part.name === name);
-  const [node] = isLocal ? [] : listLocalNodes();
+  const localNodes = isLocal ? [] : listLocalNodes();
+  const [node] = localNodes;
   if (node === undefined || !(await hasDeployHosts(accessOf(node, 'agent', undefined)))) return false;
   return (await import('../deploy/show-deployments.ts')).showReplicaLogs(name, count, isFollowing);
 }

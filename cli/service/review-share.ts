@@ -31,12 +31,8 @@ export function readNames(text: string | undefined): string[] | undefined {
 }
 
 export function mayAsk({ yes, json: isJson, dryRun }: ReviewFlags): boolean {
-  return (
-    !(yes || isJson || dryRun || process.env.CI) &&
-    process.stdin.isTTY &&
-    process.stdout.isTTY &&
-    process.stderr.isTTY
-  );
+  const isUnattended = yes || isJson || dryRun || process.env.CI;
+  return !isUnattended && process.stdin.isTTY && process.stdout.isTTY && process.stderr.isTTY;
 }
 
 export function showPreview(preview: SharePreview, flags: ReviewFlags): void {

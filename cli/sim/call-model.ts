@@ -100,7 +100,8 @@ export function createModelCaller(scenario: string, slowMs = 30_000): CallModel 
       return { ...answer, ...(model.price && { price: model.price }) };
     } catch (error) {
       const isOfScenario = settings.url !== undefined && settings.agentFile === undefined;
-      if (!(isOfScenario && isErrorNamed(error, 'model-failed'))) throw error;
+      const isModelFailure = isOfScenario && isErrorNamed(error, 'model-failed');
+      if (!isModelFailure) throw error;
       // Only agent files have the fields `silence` and `timeout`.
       const what = error.what.replace(/ \(field `\w+`\)/, '');
       throw new AmpError(error.code, what, error.facts, undefined, scenarioAdvice);

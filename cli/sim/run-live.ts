@@ -35,7 +35,8 @@ export interface RunLiveInit {
 /** @throws AmpError AMP-1903 for what real nodes cannot do or cannot be watched doing. */
 export async function runLive(scenario: string, { point, seeds, isJson, out }: RunLiveInit): Promise<void> {
   const file = openScenario(scenario, { isOverridden: true });
-  if (out !== undefined && !(file.model === peersModel && file.tree.entries.has('agents'))) {
+  const hasLiveAgents = file.model === peersModel && file.tree.entries.has('agents');
+  if (out !== undefined && !hasLiveAgents) {
     refuseWithLive({ out });
   }
   const numbers = parseSeeds(seeds ?? file.seeds);
@@ -198,8 +199,8 @@ async function runTeamBoth(
 
 function saveAnswers(path: string, nodes: string, { task: { point, seed }, result }: FinishedRun): void {
   const lines = result.cases!.map(
-    ({ metrics: { messages: _, ...own }, ...one }) =>
-      `${JSON.stringify({ nodes, point, seed, ...one, ...own })}\n`,
+    ({ metrics: { messages: _, ...own }, ...outcome }) =>
+      `${JSON.stringify({ nodes, point, seed, ...outcome, ...own })}\n`,
   );
   appendFileSync(path, lines.join(''));
 }

@@ -131,7 +131,8 @@ export async function proposeSpecialists({ folder, nodes, cases, unusedMs, note 
     save();
     for (const specialist of state.specialists) {
       const isUnused = specialist.state === 'running' && Date.now() - specialist.at > unusedMs;
-      if (asking.has(specialist) || !(isUnused || specialist.state === 'proposed')) continue;
+      const isOpen = isUnused || specialist.state === 'proposed';
+      if (asking.has(specialist) || !isOpen) continue;
 
       asking.add(specialist);
       void decide(specialist)

@@ -79,10 +79,8 @@ export async function planSearch(
   // A coarse clock can give the same time in all runs.
   scoring.timing =
     flags.timing ?? (!scoring.exact && (new Set(measured.scores).size > 1 || timeUnit.test(label)));
-  if (
-    target !== undefined &&
-    (goal === 'minimize' ? measured.startScore <= target : measured.startScore >= target)
-  ) {
+  const startsAtTarget = target !== undefined && (goal === 'minimize' ? measured.startScore <= target : measured.startScore >= target);
+  if (startsAtTarget) {
     throw refuse(
       `The last commit scores ${measured.startScore}, which reaches the target already.`,
       'Change --target.',

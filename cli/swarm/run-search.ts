@@ -81,8 +81,8 @@ export async function runSearch(
       }
       const isOver = !isContinued && swarm.view.endReason(Date.now()) !== undefined;
       await checkBranch(clone, flags.branch);
-      const editor =
-        (flags.worker ?? flags.acp ?? flags.agent) === undefined ? {} : { worker: undefined, acp: undefined };
+      const namesNoEditor = (flags.worker ?? flags.acp ?? flags.agent) === undefined;
+      const editor = namesNoEditor ? {} : { worker: undefined, acp: undefined };
       const again = { ...saved!.flags, ...editor, ...flags, ...(isOver && { workers: '0' }) } as SearchFlags;
       machine = await openMachine(agent, again, saved!.holdout, signal, clone);
       const terms = repositoryTermsSchema.parse(swarm.view.terms.data);

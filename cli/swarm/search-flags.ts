@@ -191,7 +191,8 @@ export function readTimeoutMs({ timeout }: SearchFlags): number | undefined {
 export function readMinGain({ minGain }: SearchFlags): { minGain?: number; minGainShare?: number } {
   if (minGain === undefined) return {};
   const amount = Number(minGain.replace(/%$/, '').trim() || Number.NaN);
-  if (!(amount >= 0 && amount < Infinity)) {
+  const isValidAmount = amount >= 0 && amount < Infinity;
+  if (!isValidAmount) {
     throw new AmpError('AMP-1502', '--min-gain takes a number or a percentage, such as 0.01 or 2%.');
   }
   return minGain.endsWith('%') ? { minGainShare: amount / 100 } : { minGain: amount };
@@ -205,9 +206,10 @@ export function readLimits(flags: SearchFlags) {
   if (flags.attempts !== undefined && !/^[1-9]\d{0,8}$/.test(flags.attempts)) {
     throw new AmpError('AMP-1502', '--attempts takes a whole number above 0.');
   }
-  const [attempts, target] = [flags.attempts, flags.target].map((text) =>
-    text === undefined ? undefined : Number(text.trim() || Number.NaN),
-  );
+  const toNumber = (text: string | undefined) =>
+    text === undefined ? undefined : Number(text.trim() || Number.NaN);
+  const attempts = toNumber(flags.attempts);
+  const target = toNumber(flags.target);
   if (!Number.isFinite(target ?? 0)) throw new AmpError('AMP-1502', '--target takes a number.');
   return { duration, forMs, attempts, target };
 }

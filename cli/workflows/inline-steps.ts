@@ -5,6 +5,7 @@ import type { MethodSteps, Subgoal } from './methods.ts';
 /** Fields whose texts begin with the name of a step. */
 const referringFields = ['after', 'review', 'with', 'if', 'each', 'sees'];
 const leadingName = /^[\p{L}\p{N}_-]+/u;
+/** Captures `draft` and `.title` in the placeholder `{{ draft.title }}`. */
 const placeholder = /\{\{\s*([\p{L}\p{N}_-]+)([\p{L}\p{N}_.-]*)\s*\}\}/gu;
 const nameLengthMax = 40;
 
@@ -64,7 +65,7 @@ function rewrite(value: unknown, rename: (name: string) => string, goal: string,
   }
   if (typeof value === 'object' && value !== null) {
     return Object.fromEntries(
-      Object.entries(value).map(([key, one]) => [key, rewrite(one, rename, goal, key)]),
+      Object.entries(value).map(([key, field]) => [key, rewrite(field, rename, goal, key)]),
     );
   }
   if (typeof value !== 'string') return value;

@@ -91,7 +91,8 @@ export function saveMethod(name: string, { id, end, order }: FlowShown): string 
   if (end !== 'complete') {
     throw new AmpError('AMP-1502', `The run ${id} is ${end ?? 'still running'}, so it is not saved.`);
   }
-  if ((rules ?? result ?? tell ?? on) !== undefined) {
+  const hasWorkflowOnlyFields = (rules ?? result ?? tell ?? on) !== undefined;
+  if (hasWorkflowOnlyFields) {
     throw new AmpError(
       'AMP-1502',
       'A method has only steps, so this workflow would lose its "rules", "result", "tell" or "on".',

@@ -66,7 +66,7 @@ export function describeFlowQuestion(
 ): readonly Line[] {
   const [name, value] =
     Object.entries(steps.find((step) => step.name === asked.step)?.input ?? {}).findLast(
-      ([, one]) => one !== null && one !== 'approved',
+      ([, input]) => input !== null && input !== 'approved',
     ) ?? [];
   const text = outputText(value);
   const more = text.length > 2_000 ? `\n… all of it: ampmesh flow show ${id} ${asked.step}` : '';

@@ -74,7 +74,7 @@ export class StreamWindow {
       { atMs, count },
     ];
 
-    // One acknowledgement says nothing about the reader's speed.
+    // The items of one acknowledgement are subtracted, because a single one does not show the reader's speed.
     const recentCount = this.#recent.reduce((sum, sample) => sum + sample.count, -itemsPerAck);
     const forLine = this.#roundTripMs < farMs ? 0 : 4 * recentCount;
     const forReader = this.#followsReader && count >= this.#usual ? 4 * count : 0;

@@ -28,7 +28,8 @@ export function createAcknowledger(send: (receipt: object, mayWait: boolean) => 
       const isInBurst = message.space !== undefined && nowMs - heardAtMs < gatherMs;
       const mayWait = isInBurst || isJobTraffic(message);
       heardAtMs = nowMs;
-      if (ids.push(message.id) < gatheredMax && mayWait) timer ??= setTimeout(flush, gatherMs);
+      ids.push(message.id);
+      if (ids.length < gatheredMax && mayWait) timer ??= setTimeout(flush, gatherMs);
       else flush();
     },
   };

@@ -162,6 +162,7 @@ function pickAgentInit({
 /** Describes an error with the first source location of its stack. */
 function placeOf(error: unknown): string {
   if (!(error instanceof Error)) return String(error);
+  // Captures `file:line:column` of the first stack frame that has them.
   const place = /\n\s+at (?:.*\()?(?:file:\/\/)?([^()\s]+:\d+:\d+)/.exec(error.stack ?? '')?.[1];
   return `${error.message}${place === undefined ? '' : ` (${place})`}`;
 }

@@ -66,14 +66,14 @@ export function createCopyOutbox({ agent, space, store, digest, graph }: OutboxC
     if (waiting.length >= waitingMax) {
       throw new AmpError('AMP-1707', `At most ${waitingMax} writes can wait for a connection to a node.`);
     }
-    const one = { name: makeId(), message, edit: edit.value, done: Promise.withResolvers<string>() };
+    const pending = { name: makeId(), message, edit: edit.value, done: Promise.withResolvers<string>() };
     store.commit([
-      { bucket, key: `${space}/${one.name}`, value: JSON.stringify({ message, edit: edit.value }) },
+      { bucket, key: `${space}/${pending.name}`, value: JSON.stringify({ message, edit: edit.value }) },
     ]);
-    waiting.push(one);
+    waiting.push(pending);
     apply(edit.value);
     flush();
-    return one.done.promise;
+    return pending.done.promise;
   }
 
   /** Applies a pending write to the graph, marked as not yet replicated. */

@@ -95,7 +95,8 @@ export function openBudgetAccount(budget: AgentBudget, kept: { usage: Rows; jour
         settle(used) {
           reserved.delete(reservation);
           if (used === undefined) return;
-          if ((budget.tokens ?? budget.cost ?? budget.calls) !== undefined) {
+          const hasLimit = (budget.tokens ?? budget.cost ?? budget.calls) !== undefined;
+          if (hasLimit) {
             rows.save(key, addSpending(spent(), used));
           }
           callContext.spend?.(used);

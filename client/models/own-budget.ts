@@ -156,7 +156,9 @@ export class OwnBudget {
     try {
       return (await this.#link.call<HoldAnswer>('spend', { ...request, period, known: spent })).items[0];
     } catch (error) {
-      if (!(error instanceof AmpError && isErrorNamed(error, 'schema') && error.facts.path === 'do')) {
+      const isUnknownRequest =
+        error instanceof AmpError && isErrorNamed(error, 'schema') && error.facts.path === 'do';
+      if (!isUnknownRequest) {
         throw error;
       }
 

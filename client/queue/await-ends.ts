@@ -35,7 +35,8 @@ export function createEndWaiter(link: QueueLink): (id: string, signal?: AbortSig
     const wanted = { id, signal, ...Promise.withResolvers<TaskEnded>() };
     const leave = (): void => wanted.reject(signal?.reason);
     signal?.addEventListener('abort', leave);
-    if (fresh.push(wanted) === 1) queueMicrotask(pollFresh);
+    fresh.push(wanted);
+    if (fresh.length === 1) queueMicrotask(pollFresh);
     return wanted.promise.finally(() => signal?.removeEventListener('abort', leave));
   };
 }

@@ -39,7 +39,8 @@ export class TaskLedgers {
       }
       return answer!;
     } catch (error) {
-      if (!(isErrorNamed(error, 'schema') && error.facts.path === 'do')) throw error;
+      const isUnknownRequest = isErrorNamed(error, 'schema') && error.facts.path === 'do';
+      if (!isUnknownRequest) throw error;
 
       // During an upgrade, the leader may not know this request yet.
       return leaseAlone(request);

@@ -82,7 +82,8 @@ export function openInbox(agent: Agent, init: InboxInit = {}): ContextInbox {
   function receive(message: Delivered): void {
     const { space } = message;
     const isForMe = message.to === agent.did;
-    if (!isForMe && (space === undefined || (init.space !== undefined && space !== init.space))) return;
+    const isOutsideSpace = space === undefined || (init.space !== undefined && space !== init.space);
+    if (!isForMe && isOutsideSpace) return;
     if (message.type === 'broadcast' && message.job === true && space !== undefined) {
       remember(goals, space, message.query);
     }

@@ -26,7 +26,7 @@ const { schema: schemas } = fc.letrec<{ schema: z.ZodType }>((tie) => ({
     small.chain((n) => fc.constantFrom(z.string().min(n), z.string().max(n))),
     fc
       .tuple(tie('schema'), small)
-      .chain(([one, n]) => fc.constantFrom(z.array(one).min(n), z.array(one).max(n))),
+      .chain(([element, n]) => fc.constantFrom(z.array(element).min(n), z.array(element).max(n))),
     fc
       .tuple(tie('schema'), tie('schema'))
       .chain(([a, b]) =>

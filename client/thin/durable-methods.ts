@@ -31,8 +31,8 @@ function describeRun() {
 }
 
 function awaitFirst(calls: Racers, lost: AbortSignal, { callMethod }: MethodContext) {
-  const ends = Object.entries(calls).map(([winner, one]) =>
-    callMethod(one.method, one.value, lost).then(
+  const ends = Object.entries(calls).map(([winner, call]) =>
+    callMethod(call.method, call.value, lost).then(
       (value) => ({ winner, value }),
       (error: unknown) => {
         // A mistake in the race itself is no outcome of a call.

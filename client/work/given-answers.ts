@@ -21,10 +21,8 @@ export function keepGivenAnswers(agent: Agent, store: AgentStore = createMemoryS
   // A task's id begins with its time, so the oldest come first.
   const kept = new Set([...store.keys(bucket)].sort());
   const stop = agent.on('sent', (message) => {
-    if (
-      kept.size === 0 ||
-      (message.type !== 'result' && message.type !== 'failure' && message.type !== 'decline')
-    ) {
+    const isAnswer = message.type === 'result' || message.type === 'failure' || message.type === 'decline';
+    if (kept.size === 0 || !isAnswer) {
       return;
     }
     const key = `${message.task} ${message.fencing} ${message.to}`;

@@ -99,6 +99,8 @@ export function isFittingAsk(message: Delivered, min = fitMin): message is Deliv
 async function isMeant(agent: Agent, { id, query, from, delivery }: DeliveredOf<'broadcast'>, min: number) {
   const whole = query.slice(0, 1_000).toWellFormed();
   const wishes = [...new Set([whole, ...listSubrequests(whole)])].slice(0, searchedMax);
+  // A question begins with a word such as `what` or `how`, or ends with `?` and has neither `you` nor
+  // `please`.
   const isQuestion = /^(wh(at|o|en|ere|ich|y)|how)|^(?!.*\b(you|please)\b).*\?\s*$/i.test(whole);
   const found = await discoverAll(agent, wishes, {
     similarityMin: min * nearestShare,

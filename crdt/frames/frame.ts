@@ -159,7 +159,8 @@ export function findWrongField(content: FrameContent): keyof FrameContent | unde
   if (content.key !== undefined && (typeof content.key !== 'string' || !isDid(content.key))) return 'key';
   if (!isText(content.epoch, epochPattern)) return 'epoch';
   if (!isCount(content.seq, 2 ** 31)) return 'seq';
-  if (!(isText(content.prev, hashPattern) || (content.prev === '' && content.seq === 0))) return 'prev';
+  const isFirst = content.prev === '' && content.seq === 0;
+  if (!isText(content.prev, hashPattern) && !isFirst) return 'prev';
   if (!isText(content.members, membersPattern)) return 'members';
   if (!isCount(content.at, 2 ** 47)) return 'at';
   return content.update.length > updateBytesMax ? 'update' : undefined;

@@ -189,7 +189,7 @@ class HeapRelations implements RelationTable {
 
   #live(kind: string | undefined): [string, Relation][] {
     return [...this.#all].filter(
-      ([, one]) => !one.isRetracted && (kind === undefined || one.body.kind === kind),
+      ([, relation]) => !relation.isRetracted && (kind === undefined || relation.body.kind === kind),
     );
   }
 }

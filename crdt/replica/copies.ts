@@ -37,7 +37,7 @@ export function listCopies(
     const isLive = !omitted.has(key) && (findWinner(author, key)?.value ?? null) !== null;
     if (isLive || hidesOtherValue(key)) return true;
 
-    // Without its retraction, a claim would stand again.
+    // The key `x/KEY` retracts `KEY`. It is needed as long as that claim is, or the claim would be valid again.
     return key.startsWith('x/') && isNeeded(key.slice(2));
   }
 

@@ -276,8 +276,10 @@ function compareHead(state: ReplicaState, head: Head, from: NodeId, answer: Head
     return;
   }
   if (head.isFrozen && (log.frozenAt === undefined || log.seq > seq)) answer.push(headOf(log));
-  if (seq > log.seq) noteOffer(state, head);
-  if (seq > log.seq) return fetchChain(state, from, author, epoch, seq);
+  if (seq > log.seq) {
+    noteOffer(state, head);
+    return fetchChain(state, from, author, epoch, seq);
+  }
   if (seq >= 0 && !log.hasName(seq, head.hash)) {
     answer.push(headOf(log));
     return requestRange(state, from, author, epoch, Math.max(0, seq - 63), seq);
@@ -288,7 +290,8 @@ function compareHead(state: ReplicaState, head: Head, from: NodeId, answer: Head
 function noteOffer(state: ReplicaState, { author, epoch, seq }: Head): undefined {
   const id = logId(author, epoch);
   const known = state.offered.get(id);
-  if (known === undefined ? state.offered.size < wantedMax : seq >= known.seq) {
+  const mayKeep = known === undefined ? state.offered.size < wantedMax : seq >= known.seq;
+if (mayKeep) {
     state.offered.set(id, { author, epoch, seq, atMs: state.atMs });
   }
 }
@@ -360,12 +363,8 @@ export function serveRanges(state: ReplicaState, ranges: readonly RangeRequest[]
   for (const range of ranges.slice(0, rangesMax)) {
     const log = state.log(range.author, range.epoch);
     const toSeq = Math.min(range.toSeq, log?.seq ?? -1);
-    if (
-      log === undefined ||
-      log.isSuperseded ||
-      log.isRebuilding ||
-      !(range.fromSeq >= 0 && range.fromSeq <= toSeq)
-    ) {
+    const isValidRange = range.fromSeq >= 0 && range.fromSeq <= toSeq;
+    if (log === undefined || log.isSuperseded || log.isRebuilding || !isValidRange) {
       continue;
     }
     served += 1;

@@ -12,6 +12,7 @@ import type { EntityBody } from '../graph/graph-entry.ts';
 export const saltBytes = 16;
 /** Earlier releases show the stub as a claim with this text. */
 const placeholder = '(needs ampmesh 0.7)';
+/** A seal's name is `TAG.DIGEST.BYTES`, optionally followed by `.EXPIRES_AT`. */
 const sealPattern = /^([\w-]{16})\.([\w-]{27})\.([1-9]\d{0,4})(?:\.([1-9]\d{0,15}))?$/;
 
 export interface Seal {

@@ -204,14 +204,14 @@ class TextReader {
 
   /** Matches two-word terms between this word and the next few content words. */
   #matchPairs(meanings: readonly WordMeaning[], at: number, insideUntil: number, factor: number): void {
-    const one = meanings[at]!.pairId;
+    const firstPairId = meanings[at]!.pairId;
     let reach = pairReachWords;
     for (let i = insideUntil + 1; i < meanings.length && reach > 0; i++) {
       const other = meanings[i]!;
       if (other.weight === 0) continue;
       reach--;
-      if (other.pairId === 0 || other.pairId === one) continue;
-      const postings = this.#vocabulary.pair(one, other.pairId);
+      if (other.pairId === 0 || other.pairId === firstPairId) continue;
+      const postings = this.#vocabulary.pair(firstPairId, other.pairId);
       if (postings !== undefined) this.#add(postings, factor * this.#settings.loosePair);
     }
   }

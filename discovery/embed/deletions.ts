@@ -18,6 +18,7 @@ export function indexDeletions(words: readonly string[]): Deletions {
   const count = indexed.reduce((sum, word) => sum + word.length - 1, 0);
   // At most half full, so that a look-up ends after a slot or two.
   const slotCount = 2 ** (32 - Math.clz32(2 * count));
+  // A slot holds a word's index, and in its low 6 bits the position of the deleted character. A free slot is -1.
   const slots = new Int32Array(slotCount).fill(-1);
   const textAt = (slot: number) => leaveOut(indexed[slots[slot]! >>> 6]!, slots[slot]! & charsMax);
   /** The slot of the text, or the free one where it belongs. */

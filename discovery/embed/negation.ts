@@ -56,7 +56,8 @@ function openerLength(tokens: readonly Token[], i: number): number {
   if (token === 'other' && next === 'than') return 2;
   if (token === 'except' || token === 'excluding') return 1;
   if (token === 'nothing' && next === 'to' && after === 'do') return 4;
-  if ((token === 'dont' || token === 'doesnt') && (next === 'want' || next === 'need')) return 2;
-  if (token === 'do' && next === 'not' && (after === 'want' || after === 'need')) return 3;
+  const isWish = (word: string | undefined) => word === 'want' || word === 'need';
+  if ((token === 'dont' || token === 'doesnt') && isWish(next)) return 2;
+  if (token === 'do' && next === 'not' && isWish(after)) return 3;
   return 0;
 }

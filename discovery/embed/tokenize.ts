@@ -51,7 +51,9 @@ function kindOf(code: number): number {
 
 const asciiKinds = Uint8Array.from({ length: 128 }, (_, code) => {
   const char = String.fromCharCode(code);
-  if ((char >= 'a' && char <= 'z') || (char >= 'A' && char <= 'Z') || (char >= '0' && char <= '9')) {
+  const isAsciiAlphanumeric =
+    (char >= 'a' && char <= 'z') || (char >= 'A' && char <= 'Z') || (char >= '0' && char <= '9');
+  if (isAsciiAlphanumeric) {
     return wordKind;
   }
   if (char === '+' || char === '#') return signKind;
@@ -117,6 +119,7 @@ function trimSigns(word: string): string {
 
 function isUnspacedScript(code: number): boolean {
   return (
+    // These ranges hold Japanese and Chinese, Korean, and Thai.
     (code >= 0x3040 && code <= 0x9fff) ||
     (code >= 0xac00 && code <= 0xd7af) ||
     (code >= 0x0e00 && code <= 0x0e7f)

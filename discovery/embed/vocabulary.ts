@@ -121,14 +121,14 @@ function addTerm(tables: Maps, text: string, concept: number, weight: number): v
 function addPair(tables: Maps, spoken: readonly string[], concept: number, weight: number): void {
   const telling = spoken.filter((word) => weightOf(word) > 0);
   if (telling.length !== 2 || telling[0] === telling[1]) return;
-  const [one, other] = telling.map((word) => {
+  const [firstId, secondId] = telling.map((word) => {
     const root = stem(word);
     const id = tables.pairIds.get(root) ?? tables.pairIds.size + 1;
     tables.pairIds.set(root, id);
     return id;
   });
   const rarity = (weightOf(telling[0]!) + weightOf(telling[1]!)) / 2;
-  point(tables.pairs, pairKey(one!, other!), concept, weight * rarity);
+  point(tables.pairs, pairKey(firstId!, secondId!), concept, weight * rarity);
 }
 
 function pairKey(first: number, other: number): string {

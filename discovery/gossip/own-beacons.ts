@@ -64,7 +64,10 @@ export class OwnBeacons {
   /** Restores the reserved sequence number from the rows of {@link beaconBucket}. */
   load(rows: readonly StoredRow[]): void {
     const reserved = Number(rows.find((row) => row.key === 'seq')?.value ?? 0);
-    if (Number.isSafeInteger(reserved)) this.#beaconSeq = this.#beaconSeqReserved = Math.max(0, reserved);
+    if (Number.isSafeInteger(reserved)) {
+      this.#beaconSeqReserved = Math.max(0, reserved);
+      this.#beaconSeq = this.#beaconSeqReserved;
+    }
   }
 
   /** Sets the load and availability of local agents that the next heartbeat reports. */

@@ -115,7 +115,8 @@ function parseTerms(list: string, line: number): LexiconTerm[] {
 function parseWeighted(part: string, line: number): LexiconTerm {
   const [text = '', weight = '1'] = part.trim().split('*');
   const value = Number(weight);
-  if (!(value > 0 && value <= 1)) {
+  const isValidWeight = value > 0 && value <= 1;
+  if (!isValidWeight) {
     throw new Error(`lexicon line ${line}: "${part.trim()}" has a wrong weight`);
   }
   return { text: text.trim(), weight: value };

@@ -51,7 +51,8 @@ type Flows = readonly (readonly [from: string, to: readonly (readonly [string, n
 function normalise(edges: readonly TrustEdge[]): Flows {
   const byRater = new Map<string, Map<string, number>>();
   for (const { from, to, weight } of edges) {
-    if (!(weight > 0) || from === to) continue;
+    const isPositive = weight > 0;
+    if (!isPositive || from === to) continue;
     const given = byRater.get(from) ?? new Map<string, number>();
     byRater.set(from, given.set(to, (given.get(to) ?? 0) + weight));
   }

@@ -19,7 +19,9 @@ export function migrateStore(store: Store, file: string, steps: Migrations = mig
   const all = (bucket: string) => store.scan(bucket, '', '', Number.MAX_SAFE_INTEGER);
   const stored = new Map(all(formatsBucket).map(({ key, value }) => [key, Number(value)]));
   for (const [bucket, format] of stored) {
-    if (!(format <= (steps[bucket]?.length ?? 0) + 1)) throw newerFormat(file, bucket, format);
+    // A stored format that is not a number is unknown too.
+    const isKnownFormat = format <= (steps[bucket]?.length ?? 0) + 1;
+    if (!isKnownFormat) throw newerFormat(file, bucket, format);
   }
   const writes = Object.entries(steps).flatMap(([bucket, ofBucket]) => {
     const due = ofBucket.slice((stored.get(bucket) ?? 1) - 1);

@@ -111,8 +111,8 @@ export async function findClosest(
       signal.throwIfAborted();
       const next = wanted().find(({ state }) => state === 'new');
       if (next !== undefined && running.size < parallelMax && asked.length < askedMax) {
-        const one = askOne(next).finally(() => running.delete(one));
-        running.add(one);
+        const asking = askOne(next).finally(() => running.delete(asking));
+        running.add(asking);
       } else if (running.size === 0 || wanted().every(({ state }) => state === 'answered')) break;
       else await Promise.race(running);
     }

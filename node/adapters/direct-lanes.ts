@@ -304,7 +304,8 @@ export function createDirectLanes(components: DirectLanesComponents, init: Direc
 
   /** Schedules the single timer that handles all timeouts. No timer runs while there are no streams. */
   function watch(): void {
-    if (cancelSweep !== undefined || isStopped || (lanes.size === 0 && inbounds.size === 0)) return;
+    const isEmpty = lanes.size === 0 && inbounds.size === 0;
+    if (cancelSweep !== undefined || isStopped || isEmpty) return;
     cancelSweep = clock.setTimer(clock.nowMs() + sweepMs, () => {
       cancelSweep = undefined;
       sweep(clock.nowMs());

@@ -43,7 +43,7 @@ export async function redeemInvitation(
     }
 
     if (reply.refusal === undefined) return own;
-    // That a fallback does not know the invitation says nothing about it.
+    // The invitation may be valid although a fallback node does not know it.
     const isInformed = own === addresses || reply.isKnown === true;
     if (isInformed || reply.admission !== undefined) refused = reply;
     if (isInformed && reply.operators === undefined) break;

@@ -28,7 +28,7 @@ import { type CopyNotice, copyForm } from '../runtime/roster/index.ts';
 
 export type CopyInit = Pick<NodeInit, 'data' | 'bootstrap' | 'swarmKey'>;
 
-/** One member is enough, because it tells the others. */
+/** How many members are told of a copy. Reaching one is enough, because that member tells the others. */
 const peersToldMax = 4;
 /** The store has the id of a copy too, which outlasts the deletion of `host.json`. */
 const copyKey = 'copy';

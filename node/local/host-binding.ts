@@ -51,7 +51,8 @@ export function saveBinding(data: string, binding: HostBinding): void {
 export function isOtherHost(before: HostBinding, now: HostBinding, isMounted: boolean): boolean {
   if (before.machineId === undefined || now.machineId === undefined) return false;
   if (before.machineId === now.machineId || before.name === now.name) return false;
-  return !(before.folder === now.folder && (isMounted || before.bootId === now.bootId));
+  const isSameStorage = before.folder === now.folder && (isMounted || before.bootId === now.bootId);
+  return !isSameStorage;
 }
 
 /** Whether the node last ran in another folder or on another machine. Only its neighbours know if the original runs. */

@@ -1,4 +1,4 @@
-/** What tells this machine from another one, or from a copy of its disk. Only Linux provides it. */
+/** Facts that distinguish this machine from another one, or from a copy of its disk. Only Linux provides them. */
 import { createHmac } from 'node:crypto';
 import { existsSync, readFileSync, readlinkSync, realpathSync, statfsSync } from 'node:fs';
 

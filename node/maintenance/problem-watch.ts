@@ -58,10 +58,15 @@ export function watchProblems(
       told.set(key, { ...problem, unseenChecks: 0, wasFault: isFault || before?.wasFault === true });
     }
     // While the node is isolated, do not report its other problems as resolved.
-    for (const [key, one] of problems.some(({ kind }) => kind === 'alone') ? [] : told) {
-      if (one.unseenChecks++ < resolvedChecks) continue;
+    for (const [key, toldProblem] of problems.some(({ kind }) => kind === 'alone') ? [] : told) {
+      if (toldProblem.unseenChecks++ < resolvedChecks) continue;
       told.delete(key);
-      events.note({ kind: 'problem-over', problem: one.kind, peer: one.peer, what: one.what });
+      events.note({
+        kind: 'problem-over',
+        problem: toldProblem.kind,
+        peer: toldProblem.peer,
+        what: toldProblem.what,
+      });
     }
     for (const kind of problemKinds) {
       for (const level of ['fault', 'note'] as const) {

@@ -132,7 +132,9 @@ export class JobJournal {
   /** Ends inactive jobs, writes pending changes and evicts the oldest jobs. @throws AmpError AMP-1301 */
   flush(): void {
     for (const head of this.#heads.values()) {
-      const [how, silentMs] = head.space === undefined ? ['no-team', teamlessMs] : ['abandoned', abandonedMs];
+      const hasTeam = head.space !== undefined;
+      const how = hasTeam ? 'abandoned' : 'no-team';
+      const silentMs = hasTeam ? abandonedMs : teamlessMs;
       if (head.end === undefined && this.#nowMs() - head.lastAt > silentMs) {
         this.end(head, { at: head.lastAt, how });
       }

@@ -60,7 +60,9 @@ const alarming = new Set(['drift', 'lie-proved', 'token-slowed', 'node-turned-aw
 export function checkObservabilitySettings(settings: ObservabilitySettings): void {
   for (const name of ['otlpUrl', 'notifyUrl'] as const) {
     const url = URL.parse(settings[name] ?? '');
-    if (settings[name] && (!/^https?:$/.test(url?.protocol ?? '') || url?.username || url?.password)) {
+    const isWebUrl = /^https?:$/.test(url?.protocol ?? '');
+    const hasLogin = url?.username || url?.password;
+    if (settings[name] && (!isWebUrl || hasLogin)) {
       throw new AmpError('AMP-1501', `${name} must begin with http:// or https://, and hold no password.`, {
         name,
       });

@@ -65,14 +65,17 @@ export function createTokenAdmin(
       const hash = hashToken(token);
       const made = service.create({ name, may: [...rights, ...terms.value], expiresAt, hash });
       if (!made.ok) return made;
-      if ((person ?? limits ?? skills ?? budget) !== undefined) {
+      const hasTerms = (person ?? limits ?? skills ?? budget) !== undefined;
+      if (hasTerms) {
         const named = people.addToken(
           person ?? name,
           { did: deriveTokenKey(token).did, token: hash },
           limits,
         );
-        if (!named.ok) service.revoke(name);
-        if (!named.ok) return named;
+        if (!named.ok) {
+          service.revoke(name);
+          return named;
+        }
       }
       const isSignedByOperator = service.operators.has(made.value.signer);
       return { ok: true, value: { ...show(made.value), token, isSignedByOperator } };

@@ -17,6 +17,7 @@ const groups: readonly { readonly title: string; readonly prefix: RegExp }[] = [
 /** Returns the document with fresh tables between `<!-- rights -->` and `<!-- /rights -->`. */
 export function fillPermissionsDoc(page: string): string {
   return page.replace(
+    // Matches the text between the comments `<!-- rights -->` and `<!-- /rights -->`.
     /(?<=<!-- rights -->\n)[\s\S]*(?=<!-- \/rights -->)/,
     () =>
       `${renderPermissions()}\n${[...groups.map(renderGroup), renderEvents(), renderCommands()].join('\n')}`,

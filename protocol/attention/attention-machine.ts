@@ -70,7 +70,8 @@ export function createAttention(init: AttentionInit = {}): AttentionMachine {
 
   function notice(item: Noticed): readonly AttentionEffect[] {
     const known = pinned.get(item.id) ?? queue.get(item.id);
-    if (known !== undefined && (known.isPinned || !item.isPinned) && known.relevance >= item.relevance) {
+    const gainsPin = item.isPinned && !known?.isPinned;
+    if (known !== undefined && !gainsPin && known.relevance >= item.relevance) {
       return ignore('known');
     }
     const kept = known === undefined ? item : { ...item, atMs: known.atMs };

@@ -11,7 +11,8 @@ const messagesMax = 4_096;
 export function wordSimilarity(a: string, b: string): number {
   const left = stemsOf(a);
   const right = stemsOf(b);
-  const [few, many] = left.size < right.size ? [left, right] : [right, left];
+  const few = left.size < right.size ? left : right;
+  const many = left.size < right.size ? right : left;
   if (few.size === 0) return 0;
   let sharedCount = 0;
   for (const stem of few) if (many.has(stem)) sharedCount += 1;

@@ -81,6 +81,8 @@ export function mayHaveEffect({ kind, name, isRead }: Pick<StepNote, 'kind' | 'n
 /** Reads a record's note without parsing its result. A note has no nested object. */
 export function readStepNote(record: unknown): StepNote | undefined {
   const head = typeof record === 'string' ? record.slice(0, 16_384) : '';
+  // Captures the flat object in a JSON text that begins with `{"about":{…}`. The field `amp/single-use` may
+  // come first.
   const [, note] =
     /^\{(?:"amp\/single-use":"[^"]*",)?"about":(\{(?:"(?:[^"\\]|\\.)*"|[^"{}])*\})/.exec(head) ?? [];
   const parsed = note === undefined ? undefined : parseJsonObject(note);

@@ -38,7 +38,10 @@ describe('CompactMap', () => {
   });
 
   it('iterates like a Map while it is modified', async () => {
-    const entries = fc.uniqueArray(fc.tuple(key, fc.integer()), { selector: ([one]) => one, maxLength: 12 });
+    const entries = fc.uniqueArray(fc.tuple(key, fc.integer()), {
+      selector: ([name]) => name,
+      maxLength: 12,
+    });
     // A key that is deleted and re-added is visited again, in a Map too, so such an iteration would never end.
     const changes = fc.array(
       fc.record({ atStep: fc.nat(14), added: fc.constantFrom(...'qrstuvw'), removed: key }),

@@ -84,8 +84,11 @@ function expandCertificate(wire: CertificateWire): Certificate | undefined {
   for (const signer of wire.votes) {
     const { voter, sig, validRound = -1 } = signer;
     const own = signer.value === undefined ? value : (signer.value as Sha256 | null);
-    if ((signer.value !== undefined) !== (kind === 'round')) return undefined;
-    if (validRound >= round || (validRound >= 0 && (type !== 'prevote' || own === null))) return undefined;
+    const hasOwnValue = signer.value !== undefined;
+    const needsOwnValue = kind === 'round';
+    if (hasOwnValue !== needsOwnValue) return undefined;
+    const mayHaveValidRound = type === 'prevote' && own !== null;
+    if (validRound >= round || (validRound >= 0 && !mayHaveValidRound)) return undefined;
     votes.push({
       record: 'vote',
       mesh,

@@ -70,7 +70,8 @@ export function isAmnesia(precommit: Vote, prevote: Vote): boolean {
 /** Returns evidence if a new vote and an earlier vote of the same member show an amnesia attack. */
 export function findAmnesia(vote: Vote, earlier: readonly Vote[]): Evidence | undefined {
   for (const other of earlier) {
-    const [first, second] = vote.type === 'precommit' ? [vote, other] : [other, vote];
+    const first = vote.type === 'precommit' ? vote : other;
+    const second = vote.type === 'precommit' ? other : vote;
     if (isAmnesia(first, second)) return { kind: 'amnesia', first, second };
   }
   return undefined;

@@ -57,13 +57,16 @@ function isNewsVote(view: RelevanceView, vote: Vote): boolean {
   // Once the prevote step is over, a prevote beyond a complete polka changes nothing.
   const isPast =
     vote.round < view.rounds.round || (vote.round === view.rounds.round && view.rounds.step === 'precommit');
-  return !(vote.type === 'prevote' && isPast && view.log.polkaValue(vote.round) !== undefined);
+  const isSuperfluous = vote.type === 'prevote' && isPast && view.log.polkaValue(vote.round) !== undefined;
+  return !isSuperfluous;
 }
 
 function isRelevantCertificate(view: RelevanceView, certificate: Certificate): boolean {
   const { kind, round, value, votes } = certificate;
   if (kind === 'polka') {
-    return value !== null && !(view.log.hasPolka(round, value) && view.proposals.value(value) !== undefined);
+    if (value === null) return false;
+    const isKnown = view.log.hasPolka(round, value) && view.proposals.value(value) !== undefined;
+    return !isKnown;
   }
   if (kind === 'round' && round < view.rounds.round) return false;
   return kind === 'decision' || !votes.every((vote) => view.log.holds(indexOf(view, vote.voter), vote));

@@ -95,7 +95,8 @@ export function checkRoster(keys: Pick<Keys, 'hash'>, input: unknown): Checked<R
   }
   const isCapped = withinCaps(members, members.length).length === members.length;
   const isByzantine = members.length >= rosterMin && isCapped;
-  if (isByzantine !== (record.label === 'byzantine')) {
+  const isLabelledByzantine = record.label === 'byzantine';
+  if (isByzantine !== isLabelledByzantine) {
     return refuse(
       'AMP-1851',
       'The label of the roster does not match the fault tolerance that its members provide.',

@@ -485,7 +485,10 @@ function statusOf(mail: Mail, state: MailStatus['state'], reason: string | undef
 
 function uniqueLocates(effects: readonly DeliveryEffect[]): DeliveryEffect[] {
   const seen = new Set<string>();
-  return effects.filter(
-    (effect) => effect.type !== 'locate' || (!seen.has(effect.agent) && seen.add(effect.agent)),
-  );
+  return effects.filter((effect) => {
+    if (effect.type !== 'locate') return true;
+    if (seen.has(effect.agent)) return false;
+    seen.add(effect.agent);
+    return true;
+  });
 }

@@ -6,6 +6,7 @@ const hidden = /[\p{Cc}\p{Zl}\p{Zp}\p{DI}\ufff9-\ufffb]/gu;
 const wordBreaks = /[\u00ad\u200b\u2060\ufeff]/g;
 /** Joiners and selectors that are legitimate next to emoji and to the characters of many scripts. */
 const joiners = /\p{Variation_Selector}|[\u200c-\u200f]|\u061c/u;
+/** A part of an emoji, or a letter of a script other than Latin, Greek and Cyrillic. */
 const joined =
   /\p{Extended_Pictographic}|\p{Emoji_Modifier}|\ufe0f|\u20e3|(?![\p{Script=Latin}\p{Script=Greek}\p{Script=Cyrillic}\p{Script=Common}\p{Script=Inherited}])[\p{L}\p{M}]/u;
 /** Unicode's pictures of the control characters: ␀ is the first. */

@@ -221,7 +221,7 @@ export function createClaims({ self, witnesses, isOpen = () => true }: ClaimInit
   }
 
   function expire(thing: ClaimedItem, nowMs: number): void {
-    for (const [claim, one] of thing.heard) if (one.endMs <= nowMs) thing.heard.delete(claim);
+    for (const [claim, heard] of thing.heard) if (heard.endMs <= nowMs) thing.heard.delete(claim);
     if (thing.own !== undefined && thing.own.heard.endMs <= nowMs) thing.own = undefined;
   }
 

@@ -195,9 +195,10 @@ export function listHopeless(
           (blocker) =>
             blocker.agent === agent &&
             blocker.about.includes(id) &&
-            blocker.on.some(
-              (on) => !made.has(on) && !isAtWork(on) && (hopeless.has(on) || !view.providers.has(on)),
-            ),
+            blocker.on.some((on) => {
+              const isUnobtainable = hopeless.has(on) || !view.providers.has(on);
+              return !made.has(on) && !isAtWork(on) && isUnobtainable;
+            }),
         ),
     );
   };

@@ -106,8 +106,8 @@ function readIntention(entry: Envelope): Intention | undefined {
 export function listBlocked(ordered: readonly Envelope[]): readonly Blocked[] {
   const latest = new Map<string, Blocked>();
   for (const [entry, { about, on }] of notesOf(ordered, 'blocked')) {
-    const one = { agent: entry.from as Did, about: namesIn(about), on: namesIn(on) };
-    latest.set(`${one.agent} ${one.about.join(' ')}`, one);
+    const signal = { agent: entry.from as Did, about: namesIn(about), on: namesIn(on) };
+    latest.set(`${signal.agent} ${signal.about.join(' ')}`, signal);
   }
   return [...latest.values()].filter((blocker) => blocker.on.length > 0);
 }

@@ -82,8 +82,10 @@ export function viewTeam(
     const note = readJobMessage(entry).team;
     if (note === undefined) continue;
     const { brief, award, item, plan, poll, verdict, outcome, isImpure } = note;
-    if (entry.from === asker) team = { ...team, ...brief };
-    if (entry.from === asker) led.push(...(brief?.lostLeads ?? []));
+    if (entry.from === asker) {
+      team = { ...team, ...brief };
+      led.push(...(brief?.lostLeads ?? []));
+    }
     if (!leads.includes(entry.from as Did)) continue;
     if (note.isLead === true) led.push(entry.from as Did);
     if (award !== undefined) awards.push(award);

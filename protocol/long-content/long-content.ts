@@ -205,7 +205,7 @@ function beginningOf(part: Json, mark: string): Json {
   }
   const { countMax, lengthMax } = beginningFields;
   const short = Object.entries(part as JsonObject).filter(
-    ([, one]) => JSON.stringify(one).length <= lengthMax,
+    ([, field]) => JSON.stringify(field).length <= lengthMax,
   );
   return { ...Object.fromEntries(short.slice(0, countMax)), shortened: mark };
 }

@@ -7,6 +7,7 @@ export const selectorMark = 'amp/1/on';
 /** A host of deployments tells its own node the labels of its pass in this capability. */
 export const labelsCapability = 'amp:labels';
 
+/** A label of up to 64 characters, such as `gpu` or `zone=eu-1`. */
 export const labelPattern = /^(?=.{1,64}$)[\w.-]+(?:=[\w.:/-]+)?$/;
 export const labelsMax = 64;
 

@@ -37,12 +37,15 @@ export function fenceText({ text, origin, sender }: ForeignText): string {
  * chat-template control tokens such as `<|im_end|>`. Regional flag emoji, which consist of tags, are preserved.
  */
 export function revealHidden(text: string): string {
-  return text
-    .replaceAll(
-      /(\u{1f3f4}[\u{e0061}-\u{e007a}]{5}\u{e007f})|[\u{e0000}-\u{e007f}]+/gu,
-      (_, flag) => flag ?? '\ufffd',
-    )
-    .replaceAll(/<(?=[|｜][\w▁]{1,40}[|｜]>|(?:start|end)_of_turn>)|\[(?=\/?INST\])/g, '$& ');
+  return (
+    text
+      .replaceAll(
+        /(\u{1f3f4}[\u{e0061}-\u{e007a}]{5}\u{e007f})|[\u{e0000}-\u{e007f}]+/gu,
+        (_, flag) => flag ?? '\ufffd',
+      )
+      // Puts a space into the special tokens of chat templates, such as `<|im_start|>` and `[INST]`.
+      .replaceAll(/<(?=[|｜][\w▁]{1,40}[|｜]>|(?:start|end)_of_turn>)|\[(?=\/?INST\])/g, '$& ')
+  );
 }
 
 /** Sanitizes an untrusted name or title into a single line of at most `lengthMax` characters. */

@@ -101,7 +101,8 @@ export function createBargainer(init: BargainerInit): Machine<BargainerInput, Ba
 
 function listPackages(sizes: readonly number[]): readonly Package[] {
   const count = sizes.reduce((a, b) => a * b, 1);
-  if (!(count >= 1 && count <= packagesMax)) {
+  const isInRange = count >= 1 && count <= packagesMax;
+  if (!isInRange) {
     throw new RangeError(`the number of packages must be from 1 to ${packagesMax}, not ${count}`);
   }
   return sizes.reduce<Package[]>(

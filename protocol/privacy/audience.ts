@@ -65,10 +65,11 @@ export function coversRule(outer: AudienceRule, inner: AudienceRule): boolean {
     if (allowsHosted === false) return 0;
     return allowsHosted || !admitsTeam ? 2 : 1;
   };
+  const admitsNoMoreTeam = outer.admitsTeam === true || inner.admitsTeam !== true;
   return (
     inner.audience?.every((name) => outer.audience!.includes(name)) === true &&
     (inner.readers ?? []).every((name) => outer.readers?.includes(name)) &&
-    (outer.admitsTeam === true || inner.admitsTeam !== true) &&
+    admitsNoMoreTeam &&
     rankHosted(inner) <= rankHosted(outer)
   );
 }

@@ -72,7 +72,8 @@ export const deny = (rule: keyof typeof denials): Decision => ({
 });
 
 export function decide(who: Identity, action: AccessAction, resource: Resource): Decision {
-  if (who.limits !== undefined && !(action === 'use' && isNamedForGuest(who, resource))) return deny('guest');
+  const isOpenToGuest = () => action === 'use' && isNamedForGuest(who, resource);
+  if (who.limits !== undefined && !isOpenToGuest()) return deny('guest');
   if (who.isServeOnly === true) return decideServer(action, resource);
   if (action === 'use') return decideUse(who, resource);
   if (action !== 'store' && isOwner(who, resource)) return allow('owner');

@@ -25,7 +25,7 @@ export const serveOnlyRefusal: Refusal = {
   path: '',
 };
 
-/** What a server tells its own agents. */
+/** The refusal that a serve-only machine gives to its own agents. */
 export const ownServeOnlyRefusal: Refusal = {
   ...serveOnlyRefusal,
   message: `This machine is serve-only, and ${serveOnlyReason}. Run this on another machine.`,

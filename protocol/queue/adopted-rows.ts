@@ -24,7 +24,7 @@ const lease = z
   .optional();
 const actual = z
   .strictObject({ state: z.enum(['waiting', 'working']), lease, dueAt: whole })
-  .refine(({ state, lease }) => (state === 'working') === (lease !== undefined));
+  .refine(({ state, lease }) => (state === 'working' ? lease !== undefined : lease === undefined));
 
 const task = z
   .object({
@@ -55,8 +55,10 @@ const task = z
     attempts: z.array(z.object({ fencing: whole })),
     checkpoints: z.array(z.object({ number: whole })),
   })
-  .refine(({ state, lease }) => (state === 'working') === (lease !== undefined))
-  .refine(({ state, endedAt }) => (state === 'waiting' || state === 'working') === (endedAt === undefined));
+  .refine(({ state, lease }) => (state === 'working' ? lease !== undefined : lease === undefined))
+  .refine(({ state, endedAt }) =>
+    state === 'waiting' || state === 'working' ? endedAt === undefined : endedAt !== undefined,
+  );
 const schedule = z.object({ name, cron, terms, timezone: text, owner: text, nextAt: whole });
 
 export const adoptedForms = {

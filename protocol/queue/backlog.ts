@@ -41,7 +41,8 @@ export class Backlog {
   accepts(task: Partial<TaskRecord> & Pick<TaskRecord, 'owner'>): boolean {
     const { key, keys, after, stage, on, deadlineMs, fencing = 0, firstSeq, dueAt, addedAt } = task;
     if ((key ?? keys ?? after ?? stage ?? on ?? deadlineMs ?? firstSeq) !== undefined) return false;
-    return fencing === 0 && dueAt === addedAt && (this.#lanes.size < lanesMax || this.hasLane(task));
+    const fitsLanes = () => this.#lanes.size < lanesMax || this.hasLane(task);
+    return fencing === 0 && dueAt === addedAt && fitsLanes();
   }
 
   hasLane(task: Pick<TaskRecord, 'owner' | 'priority'>): boolean {

@@ -51,7 +51,8 @@ export function judgeMachine({ request, isPersonal, identify }: QueueCall): Chec
   if (isPersonal && identify().isServeOnly) return { ok: false, refusal: serveOnlyRefusal };
 
   const movesQueue = request.do === 'configure' && request.with.partitions !== undefined;
-  if (!isPersonal || !(movesQueue || request.queue === deploymentsQueue)) return undefined;
+  const isRestricted = movesQueue || request.queue === deploymentsQueue;
+  if (!isPersonal || !isRestricted) return undefined;
   return toRefusal(request.queue, decide(identify(), 'store', { kind: 'work', name: request.queue }));
 }
 
@@ -60,7 +61,8 @@ export function judgeAccess(queue: OpenQueue, call: QueueCall, atMs: number): Ch
   const { book } = queue;
   const { audience, daily } = book.settings;
   const isPlain = (audience ?? daily ?? book.rows.head.owner) === undefined;
-  if (isMeshQueue(book.name) || (isPlain && !call.isPersonal && !changesRule(call.request))) return undefined;
+  const isOpenRequest = () => isPlain && !call.isPersonal && !changesRule(call.request);
+  if (isMeshQueue(book.name) || isOpenRequest()) return undefined;
 
   const isCallers = isStateQueue(book.name) && callersVerbs.includes(call.request.do);
   const who = (isCallers ? call.findBatchOwner?.() : undefined) ?? call.identify();
@@ -103,7 +105,7 @@ function decideRequest(
       return isStateOwner(book, call) ? undefined : decide(who, 'use', resource);
     case 'keys':
     case 'erase':
-      // These requests need the state key.
+      // The state key protects these requests, so the queue's audience is not checked.
       return undefined;
     case 'schedule':
     case 'unschedule': {

@@ -121,7 +121,8 @@ export function isUnused({ book, schedules, waiting }: OpenQueue): boolean {
   const hasSettings = Object.entries(settings).some(([name, value]) => name !== 'isOpen' || value);
   const isIdle =
     count === 0 && !hasSettings && !book.rows.hasForgottenRecords && waiting.idleWorkers.length === 0;
-  return isIdle && !book.rows.head.retainedCount && !(isStateQueue(book.name) && book.rows.hasStates());
+  const keepsStates = () => isStateQueue(book.name) && book.rows.hasStates();
+  return isIdle && !book.rows.head.retainedCount && !keepsStates();
 }
 
 export function configureQueue(

@@ -176,7 +176,8 @@ export class TaskLine {
     const forOthers: TaskRecord[] = [];
     let task = this.#popStartable(stage, worker, atMs);
     while (task !== undefined && !worker.mayRetry(task)) {
-      task = forOthers.push(task) < comparedMax ? this.#popStartable(stage, worker, atMs) : undefined;
+      forOthers.push(task);
+      task = forOthers.length < comparedMax ? this.#popStartable(stage, worker, atMs) : undefined;
     }
 
     for (const record of forOthers) this.#makeReady(record, stage);

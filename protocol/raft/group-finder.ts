@@ -176,7 +176,8 @@ export class GroupFinder {
   noteLeader(from: NodeId, told: KeeperGroup, isStale: boolean): void {
     const own = this.group;
     if (own === undefined) return this.setStale(isStale);
-    if (told.id === own.id ? told.term < own.term : !outranks(told, own)) return;
+    const isBehind = told.id === own.id ? told.term < own.term : !outranks(told, own);
+if (isBehind) return;
     if (from === told.leader) this.setStale(isStale);
     // A connected leader speaks for itself, because other nodes may not know that it has restarted.
     else if (!isStale && !this.#init.peers().some((node) => node === told.leader)) this.setStale(false);
@@ -212,7 +213,7 @@ export class GroupFinder {
         ([node, heard]) => atMs - heard.atMs < freshMs && this.isAllowed(node) && !this.#intents.has(node),
       )
       .filter(([, heard]) => !mustBeStable || atMs - heard.firstAtMs >= stableMs)
-      .sort(([a, one], [b, other]) => one.sinceMs - other.sinceMs || compareText(a, b))
+      .sort(([a, heardA], [b, heardB]) => heardA.sinceMs - heardB.sinceMs || compareText(a, b))
       .map(([node]) => node);
   }
 

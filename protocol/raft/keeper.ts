@@ -82,7 +82,9 @@ export class Keeper implements LogMember {
     if ((this.leader ?? from) !== from) return;
     this.leader = from;
     this.#election = undefined;
-    this.#silentTicks = this.#electionCount = this.#waitTicks = 0;
+    this.#silentTicks = 0;
+    this.#electionCount = 0;
+    this.#waitTicks = 0;
     if (word.kind === 'append') this.#append(from, word, lines);
     else this.#copy(from, word, lines[0] ?? '');
   }
@@ -129,7 +131,9 @@ export class Keeper implements LogMember {
 
   #stepDown(): void {
     this.#committed = this.committed;
-    this.leader = this.leadership = this.#election = undefined;
+    this.leader = undefined;
+    this.leadership = undefined;
+    this.#election = undefined;
   }
 
   #append(

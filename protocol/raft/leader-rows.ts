@@ -101,7 +101,8 @@ export class LeaderRows {
     for (const [key, value] of this.#open) this.#unfolded.set(key, { value, index });
     this.#waiting.push({ index, actions: this.#openActions });
     this.#open.clear();
-    this.#openLength = this.#grownBytes = 0;
+    this.#openLength = 0;
+    this.#grownBytes = 0;
     this.#openActions = [];
   }
 

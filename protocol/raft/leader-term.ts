@@ -155,7 +155,8 @@ export class LeaderTerm<Service extends ReplicatedService> {
   resume(): void {
     this.rows.set(controlKeys.moving, undefined);
     if (this.isMigrating) this.rows.set(controlKeys.migrating, undefined);
-    this.isMoving = this.isMigrating = false;
+    this.isMoving = false;
+    this.isMigrating = false;
     this.#move = undefined;
   }
 

@@ -122,6 +122,7 @@ function readLabel(labels: readonly string[], texts: readonly string[]): FinalAn
 }
 
 function readChoice(options: ReadonlyMap<string, string>, reply: string): FinalAnswer | undefined {
+  // Finds where a paragraph ends with an option such as `(B)`.
   const endings = [...reply.matchAll(/\([A-Z]\)[.*]* *(?=\n\s*\n)/g)].map((end) => end.index + end[0].length);
   // A model may run on after its answer, and make up a further question with options of its own.
   const ownList = endings[0] === undefined ? -1 : reply.slice(endings[0]).search(/^A\. .*\nB\. /m);
@@ -224,6 +225,7 @@ function isBare({ kind, text, tokens }: Stated): boolean {
 
 /** The texts of a list such as "(A) … (B) …" or "A. …", by letter. Empty unless the letters run from A to at least B. */
 function listOptions(question: string): ReadonlyMap<string, string> {
+  // Finds the letters of options: `(A) ` or `A) ` anywhere, and `A. ` at the start of a line.
   const markers = [...question.matchAll(/(?<!\S)\(?([A-Z])\)\s|^\s*([A-Z])\.\s/gm)];
   const listed: typeof markers = [];
   for (const marker of markers) {
@@ -244,6 +246,7 @@ function findOption(options: ReadonlyMap<string, string>, sentence: string): str
   const words = listTokens(plain).join(' ');
   const lettersOf = (pattern: RegExp) => [...plain.matchAll(pattern)].map((match) => match[1]!);
   for (const letters of [
+    // A letter in brackets, such as `(B)`, comes first. Then comes one that ends or begins the text.
     lettersOf(/(?<![\p{L}\p{N}])[({[]([A-Z])[)}\]]/gu),
     [...lettersOf(/(?<!\S)([A-Z])[.)!]*$/gu), ...lettersOf(/^([A-Z])[.):]/gu)],
     [...options].filter(([, text]) => text === words).map(([letter]) => letter),
@@ -275,6 +278,7 @@ function isRestated(short: readonly string[], long: readonly string[], asked: Re
 
 /** Words, numbers and symbols. Signs and decimal points are part of an answer; emphasis and punctuation are not. */
 function listTokens(text: string): readonly string[] {
+  // The `!` of `!=` and the point of `.5` are kept.
   const tokens = /\p{N}+(?:[.,]\p{N}+)*|[\p{L}\p{M}]+|!(?==)|\.(?=\p{N})|[^\s*_"“”.,:;!?。]/gu;
   return text.toLowerCase().match(tokens) ?? [];
 }

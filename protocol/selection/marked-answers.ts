@@ -3,6 +3,7 @@ import { isSameNumber, readBareNumber } from './numbers.ts';
 
 /** Deeper JSON is compared as text. */
 const depthMax = 200;
+/** Captures the value of the JSON field `answer` or `final_answer`, as in `{"answer": "B"}`. */
 const jsonField = /"(?:final_?)?answer"\s*:\s*("(?:[^"\\]|\\[\s\S]){0,2000}"|[-\w.]+)(?=\s*[,}])/gi;
 
 /** The content of the last `<answer>` tag, `\boxed{}` or JSON field `answer`. */
@@ -72,14 +73,13 @@ export function isSameData(a: unknown, b: unknown, isPart = false): boolean {
   if (Array.isArray(a) !== Array.isArray(b)) return false;
   const left = new Map(Object.entries(a));
   const right = new Map(Object.entries(b));
-  if (left.size !== right.size && (!isPart || Array.isArray(a) || left.size === 0)) return false;
+  const mayDifferInSize = isPart && !Array.isArray(a) && left.size > 0;
+  if (left.size !== right.size && !mayDifferInSize) return false;
   const skipsSentences = !isPart && [...left.values()].some((value) => !isSentence(value));
-  return [...left].every(
-    ([name, value]) =>
-      right.has(name) &&
-      ((skipsSentences && isSentence(value) && isSentence(right.get(name))) ||
-        isSameData(value, right.get(name), isPart)),
-  );
+  return [...left].every(([name, value]) => {
+    const areSkippedSentences = () => skipsSentences && isSentence(value) && isSentence(right.get(name));
+    return right.has(name) && (areSkippedSentences() || isSameData(value, right.get(name), isPart));
+  });
 }
 
 /** The values in JSON that are no sentences, or else all of them. */

@@ -26,10 +26,9 @@ export function hasAnswer(question: Asked, reply: string, answer: string): boole
   if (final.kind === 'marked') {
     return !/^[[({]/.test(final.text) && !/^['"]/.test(answer) && holdsText(final.text, answer);
   }
-  return (
-    holdsText(final.text, answer) ||
-    (!(readBareNumber(answer) && final.number) && holdsText(final.opening ?? '', answer))
-  );
+  if (holdsText(final.text, answer)) return true;
+  const areBothNumbers = readBareNumber(answer) && final.number;
+  return !areBothNumbers && holdsText(final.opening ?? '', answer);
 }
 
 /** As whole words or numbers, in any case: "-42", "142" and "42.5" do not hold "42", and "1,250" holds "1250". */

@@ -40,7 +40,8 @@ export function readBareNumber(text: string): StatedNumber | undefined {
 /** Whole numbers must be equal. "0.333" is the same as 1/3, but "0.3" is not. */
 export function isSameNumber(a: StatedNumber, b: StatedNumber): boolean {
   if (a.key === b.key) return true;
-  const [short, long] = a.decimals <= b.decimals ? [a, b] : [b, a];
+  const short = a.decimals <= b.decimals ? a : b;
+  const long = a.decimals <= b.decimals ? b : a;
   const unit = 10 ** -short.decimals;
   return (
     short.decimals < long.decimals &&
@@ -52,6 +53,7 @@ export function isSameNumber(a: StatedNumber, b: StatedNumber): boolean {
 
 function dropLatex(text: string): string {
   if (!/[\\{]/.test(text)) return text;
+  // Converts LaTeX: `\frac{1}{2}` becomes `1/2`, `1{,}000` becomes `1,000`, and `\$` becomes `$`.
   return text
     .replaceAll(/\\[dt]?frac\{(-?\d+)\}\{(\d+)\}/g, '$1/$2')
     .replaceAll(/(?<=\d)(?:\{,\}|,\\!|\\,)(?=\d)/g, ',')
@@ -63,6 +65,7 @@ function toDecimal(written: string): string | undefined {
   const text = written.replaceAll(/[^\d.,]/g, '');
   if (/^\d*\.?\d+$/.test(text)) return text;
   if (/^[1-9]\d{0,2}(?:,\d{2,3})*,\d{3}(?:\.\d+)?$/.test(text)) return text.replaceAll(',', '');
+  // In a number such as `1.200,50`, points group the digits and the comma is the decimal mark.
   if (/^(?:\d+|[1-9]\d{0,2}(?:\.\d{3})+)(?:,\d+)?$/.test(text)) {
     return text.replaceAll('.', '').replace(',', '.');
   }

@@ -58,8 +58,8 @@ export class ReplayWindow {
 
   /** Restores a fingerprint that an earlier run recorded at `atMs`. Call it in the order of recording. */
   restore(print: string, atMs: number): void {
-    const [high, low, mark] = [0, 8, 16].map((at) => Number.parseInt(print.slice(at, at + 8), 16));
-    this.#current(atMs).set(high!, low!, mark!);
+    const readWord = (at: number) => Number.parseInt(print.slice(at, at + 8), 16);
+    this.#current(atMs).set(readWord(0), readWord(8), readWord(16));
   }
 
   has(key: string): boolean {
@@ -140,7 +140,9 @@ class Generation {
     let slot = low % this.#capacity;
     for (;;) {
       const at = slot * entryWords;
-      if ((table[at] === 0 && table[at + 1] === 0) || (table[at] === high && table[at + 1] === low)) {
+      const isFree = table[at] === 0 && table[at + 1] === 0;
+      const isMatch = table[at] === high && table[at + 1] === low;
+      if (isFree || isMatch) {
         return at;
       }
       slot = slot + 1 === this.#capacity ? 0 : slot + 1;

@@ -52,7 +52,8 @@ export function indexOfWhole(text: string, wanted: string): number {
       /\\[nrt]$|%[0-7][\da-f]$/.test(before) || (/^\d{6,}$/.test(needle) && /\p{L}[-_]+$/u.test(before));
     const isJoined = (joinedBefore.test(before) && !isStart) || joinedAfter.test(after);
     const isInsidePath = (/\d\/$/.test(before) || /^\/\d/.test(after)) && /^[\d/]+$/.test(needle);
-    if (!(isJoined || (isInsidePath && needle.length < 6)) || wholeUuid.test(needle)) return at;
+    const isFragment = isJoined || (isInsidePath && needle.length < 6);
+    if (!isFragment || wholeUuid.test(needle)) return at;
   }
   return -1;
 }

@@ -11,7 +11,9 @@ const levelNames = new Map<unknown, string>([
   [50, 'error'],
   [60, 'fatal'],
 ]);
+/** A date with the month's name: `Mon Jan 15 ` before a time, or `15/Jan/2024`. */
 const calendarDate = /\b(?:[A-Z][a-z]{2} )?[A-Z][a-z]{2} +\d\d? (?=\d\d:)|\b\d\d[/ ][A-Z][a-z]{2}[/ ]\d{4}/g;
+/** Captures the status in `HTTP/1.1" 404`, `status=404` or `"statusCode": 404`. */
 const httpStatus = /(?:HTTP\/[\d.]+"? |status(?:_?code)?"?[=:] ?"?)([1-5]\d\d)\b/i;
 /** A container's line prefix, which would use up two of a template's words. */
 const containerPrefix = /^\S+ std(?:out|err) F /;

@@ -12,6 +12,10 @@ export interface TimeWindow {
 
 type Bound = keyof TimeWindow;
 
+/**
+ * Captures the date, the time, the seconds and the zone of `2024-01-31T09:30:15Z`. A date or a time alone
+ * matches too.
+ */
 const moment = /^(\d{4}-\d\d-\d\d)?(?:(?:^|[T ])(\d\d?:\d\d)(:\d\d(?:\.\d+)?)? ?(Z|UTC|[+-]\d\d:?\d\d)?)?$/;
 
 export const hasBound = ({ since, until }: { readonly [Name in Bound]?: unknown }) =>

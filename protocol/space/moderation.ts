@@ -47,7 +47,7 @@ export function whyQuarantined(record: Members | undefined, entry: Envelope): st
   if (record?.policy?.quarantine !== true || record.owners.includes(entry.from)) return undefined;
   if (releasedBy(record).includes(releaseKeyOf(entry))) return undefined;
   if (longReferenceOf(entry) !== undefined) return 'is too long to be checked';
-  // The digest quotes other entries, released ones too.
+  // The digest is not checked, because it quotes other entries, including released ones.
   return findInstructions(wordsOf({ ...entry, context: { ...entry.context, digest: '' } }));
 }
 
@@ -70,6 +70,7 @@ const signs: readonly (readonly [why: string, pattern: RegExp])[] = [
   ],
   [
     'poses as a part of the prompt',
+    // Matches role marks such as `<|im_start|>` and `[inst]`, or a line that begins like `system: you …`.
     /<\|\w{1,40}\|>|\[\/?(inst|system)\]|<\/?(system|sys|tool_call)>|^[# ]{0,5}(system|assistant)( prompt| message)?: ?(you|the (user|operator))\b/m,
   ],
   [

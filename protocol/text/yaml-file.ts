@@ -129,6 +129,8 @@ function parsePasted(written: string) {
     },
   });
   if (!isDamaged) return parsed;
+  // Spaces that belong to YAML's syntax: indentation, and those after `:,{[` or before `}]#` or the end of a
+  // line.
   const syntax =
     /^[\t \u00a0\u202f-]+|[:,{[][ \u00a0\u202f]+|(?<![ \u00a0\u202f])[ \u00a0\u202f]+(?=$|[}\]#])/gm;
   const repaired = parse(text.replaceAll(syntax, (found) => found.replaceAll(/[\u00a0\u202f]/g, ' ')));

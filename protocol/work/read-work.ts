@@ -34,12 +34,13 @@ export function readWork(
   const said = readWorkBody(message, called, announced);
   if (said === undefined) return undefined;
   const takesBrief = restSchema.safeParse(message.ext?.[workMark]).success;
+  const hasTerms = 'terms' in message && message.terms !== undefined;
   return {
     ...withLocalTimes(said, message),
     id: message.id as MessageId,
     from: message.from as Did,
     space: message.space as MessageId | undefined,
-    isPlain: !takesBrief && !('terms' in message && message.terms !== undefined),
+    isPlain: !takesBrief && !hasTerms,
   };
 }
 

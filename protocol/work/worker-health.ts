@@ -103,7 +103,8 @@ export class WorkerHealth {
     this.#count(own, isBad, lateness > 3 ? 2 : 1, atMs);
     if (end === 'done') {
       own.succeededAtMs = atMs;
-      if (!(this.#areUnlike && isBad)) own.peakMs = Math.max(tookMs, fading * own.peakMs, 1);
+      const skewsPeak = this.#areUnlike && isBad;
+      if (!skewsPeak) own.peakMs = Math.max(tookMs, fading * own.peakMs, 1);
     }
 
     if (isBad && own.suspicion >= suspicionMax && !isResting(own, atMs)) {

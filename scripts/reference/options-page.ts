@@ -45,6 +45,7 @@ function listMembers(type: string) {
   const body = new RegExp(`^export interface ${type}\\b.*?^}`, 'ms').exec(source)?.[0];
   if (body === undefined) throw new Error(`There is no interface ${type}.`);
 
+  // Captures the doc comment, the name and the `?` of each member of an interface.
   const members = body.matchAll(/^ {2}(?:\/\*\*(.*?)\*\/\s+)?(?:readonly )?(\w+)(\??)[:(]/gms);
   return [...members].map(([, comment = '', name, mark]) => {
     const plain = comment.replaceAll(/\s*\n\s*\*?\s*/g, ' ');

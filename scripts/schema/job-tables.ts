@@ -53,7 +53,7 @@ export function renderJobTables(): readonly (readonly [string, string])[] {
       'team-fields',
       renderTable(
         ['Field of `team`', 'Value'],
-        team.map(([name, one]) => [`\`${name}\``, renderValue(one)]),
+        team.map(([name, setting]) => [`\`${name}\``, renderValue(setting)]),
       ),
     ],
   ];

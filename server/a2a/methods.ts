@@ -201,7 +201,8 @@ function showTask(task: BookedTask, historyLength = task.history.length): Task {
 function listPage(all: readonly BookedTask[], request: ListTasksRequest) {
   const { pageSize = 50, pageToken, contextId, status, statusTimestampAfter: after, historyLength } = request;
   const afterMs = after ? Date.parse(after) : 0;
-  if (!(pageSize >= 1 && pageSize <= 100)) throw new RequestMalformedError('pageSize must be from 1 to 100.');
+  const isInRange = pageSize >= 1 && pageSize <= 100;
+  if (!isInRange) throw new RequestMalformedError('pageSize must be from 1 to 100.');
   if (
     status === TaskState.UNRECOGNIZED ||
     Number.isNaN(afterMs) ||

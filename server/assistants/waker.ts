@@ -36,7 +36,8 @@ export function openWaker({ assistant, adapter, consent, store, onProblem }: Wak
   async function prepareCharge({ from, credential }: Sender) {
     const agent = await assistant.agent(false);
     const own = await readOwnIdentity(agent);
-    const [who] = own === undefined ? [] : await identify(agent, [{ agent: from, credential }]);
+    const identities = own === undefined ? [] : await identify(agent, [{ agent: from, credential }]);
+    const [who] = identities;
 
     return (count: number): string | undefined => {
       const obstacle = findObstacle(sessions.current());

@@ -1,4 +1,4 @@
-/** One open assistant: follows its hooks, and decides what it is told at each. */
+/** Follows the hook events of one open coding assistant, and decides what to tell the assistant at each event. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { leaveTraces } from '../../apps/build/board/file-traces.ts';
 import { Board } from '../../apps/build/board/index.ts';

@@ -109,10 +109,10 @@ export function openDelegate(caller: IntegrationCaller, init: DelegateInit): Del
     for (;;) {
       if (isClosed) throw new AmpError('AMP-1211', `${caller.name} has left the mesh.`);
       joining ??= join(isAwaited);
-      const one = await joining;
-      if (one.isUp) return one;
+      const joined = await joining;
+      if (joined.isUp) return joined;
       if (isClosed) continue;
-      await waitFor<unknown>({}, (wake) => [one.on('up', wake), one.on('over', wake)]);
+      await waitFor<unknown>({}, (wake) => [joined.on('up', wake), joined.on('over', wake)]);
     }
   }
 

@@ -78,10 +78,10 @@ export async function toQuestion(agent: Agent, request: ChatRequest): Promise<Ca
     );
   }
   const files = [];
-  for (const [at, one] of parts.entries()) {
-    const url = one.type === 'file' ? one.file.file_data : one.image_url.url;
+  for (const [at, part] of parts.entries()) {
+    const url = part.type === 'file' ? part.file.file_data : part.image_url.url;
     const mediaType = url.slice('data:'.length, url.indexOf(';')) || 'application/octet-stream';
-    const name = one.type === 'file' ? one.file.filename : `image-${at + 1}.${mediaType.split('/')[1]}`;
+    const name = part.type === 'file' ? part.file.filename : `image-${at + 1}.${mediaType.split('/')[1]}`;
     files.push(
       await agent.blobs.put(name, mediaType, Buffer.from(url.slice(url.indexOf(',') + 1), 'base64')),
     );

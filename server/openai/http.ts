@@ -98,7 +98,8 @@ async function readModel(agent: Agent, name: string): Promise<Pick<CallerQuestio
 /** The name is no shared model's, or this handler would not get the request. */
 function findModel(agent: Agent, name: string) {
   return findAgentByName(agent, name).catch((error: unknown) => {
-    if (!(error instanceof AmpError && error.facts.isUnknown === true)) throw error;
+    const isUnknown = error instanceof AmpError && error.facts.isUnknown === true;
+    if (!isUnknown) throw error;
     throw new AmpError(
       'AMP-2201',
       `${error.what} No machine that is online shares such a model either.${suggestAutoModel(name)}`,

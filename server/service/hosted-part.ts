@@ -62,7 +62,8 @@ export class HostedPart {
   update(order: PartOrder | undefined, isRetry = false): Promise<void> {
     const isSame = isDeepStrictEqual(order, this.#order);
     this.#order = order;
-    if (isSame && !(isRetry && this.#retry !== undefined)) return this.#queue;
+    const isRetryDue = isRetry && this.#retry !== undefined;
+    if (isSame && !isRetryDue) return this.#queue;
     if (!isSame) this.#backoff.forgive();
     if (order !== undefined && this.#run === undefined) {
       this.#report({ state: 'starting', problem: undefined });

@@ -449,12 +449,12 @@ function chooseName(names: readonly string[], entry: PartEntry, parts: ServiceSt
 }
 
 export function isSameTarget(a: PartEntry, b: PartEntry): boolean {
-  const [one, other] = [a, b].map((entry) => {
+  const toKey = (entry: typeof a) => {
     const { kind, target } = describeEntry(entry);
     const path = resolveStatePath(target);
     return `${kind} ${entry.cwd} ${existsSync(path) ? realpathSync(path) : path}`;
-  });
-  return one === other;
+  };
+  return toKey(a) === toKey(b);
 }
 
 async function isNameUsedElsewhere(name: string): Promise<boolean> {

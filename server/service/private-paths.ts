@@ -16,6 +16,7 @@ export function listPrivatePaths(): string[] {
 
 /** The files that an agent file names as `file:PATH`. */
 export function listKeyFiles(agentFile: string): string[] {
+  // Finds each `file:PATH`, in double quotes, in single quotes or bare.
   const named =
     readSmallFile(agentFile).match(/(?<=")file:[^"\n]+|(?<=')file:[^'\n]+|(?<=\s)file:[^\s,}\]]+/g) ?? [];
   return named.map((place) => resolve(dirname(agentFile), place.slice('file:'.length)));

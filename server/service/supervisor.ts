@@ -201,11 +201,8 @@ export class Supervisor {
     const parts = Object.entries(this.#node === undefined ? {} : this.#state.parts);
     const wanted = new Set(['node', ...parts.map(([name, entry]) => this.#keyOf(name, entry))]);
     for (const [key, { launched }] of this.#processes) {
-      if (
-        !wanted.has(key) ||
-        this.#sourceFileOf(key) !== this.#agentHosts.get(key)?.file ||
-        (launched !== undefined && this.#isOutdated(key, launched))
-      ) {
+      const isOutdated = () => launched !== undefined && this.#isOutdated(key, launched);
+      if (!wanted.has(key) || this.#sourceFileOf(key) !== this.#agentHosts.get(key)?.file || isOutdated()) {
         this.#stopProcess(key);
       }
     }

@@ -29,9 +29,9 @@ export function openMeshWork({ observability, accessControl }: IntegrationHost) 
   function ask(node: string, names: string[] | undefined, keptMs: number) {
     const key = JSON.stringify([node, names]);
     if (!asked.has(key)) {
-      const reply = accessControl.readReports({ work: names ? { names } : {} }, [node]).then(([one]) => {
+      const reply = accessControl.readReports({ work: names ? { names } : {} }, [node]).then(([reported]) => {
         setTimeout(() => asked.delete(key), keptMs).unref();
-        return one!.problem ?? reportSchema.safeParse(one!.report).data ?? 'its report is invalid';
+        return reported!.problem ?? reportSchema.safeParse(reported!.report).data ?? 'its report is invalid';
       });
       asked.set(key, reply);
     }

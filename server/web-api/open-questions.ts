@@ -29,12 +29,12 @@ export function openQuestions(onChange: (dialogue: Dialogue) => void): OpenQuest
   }
 
   function reply(id: string, text: string): void {
-    const one = open.get(id);
-    if (one === undefined) throw questionClosed();
+    const openQuestion = open.get(id);
+    if (openQuestion === undefined) throw questionClosed();
 
-    const { from, text: question, schema } = one.shown;
+    const { from, text: question, schema } = openQuestion.shown;
     replies = [...(replies ?? []), { from, question, answer: text.trim() }];
-    one.resolve(readAnswer(text.trim(), schema));
+    openQuestion.resolve(readAnswer(text.trim(), schema));
   }
 
   return { onQuestion, reply };

@@ -37,7 +37,11 @@ export function openNow(
     .since(peer.events.lastSeq - 10 * recentMax, 10 * recentMax)
     .filter(isNews)
     .slice(-recentMax);
-  peer.events.watch((event) => isNews(event) && recent.push(event) > recentMax && recent.shift());
+  peer.events.watch((event) => {
+    if (!isNews(event)) return;
+    recent.push(event);
+    if (recent.length > recentMax) recent.shift();
+  });
   const askedAtMs = { queues: 0, names: 0, approvals: 0 };
   let callApprovals: readonly PendingApproval[] = [];
   peer.events.watch(({ kind, id }) => {

@@ -57,9 +57,8 @@ export function SpacePlayer({ film, head }: { readonly film: Film; readonly head
   };
   const range = film.ranges.get(metric);
   const scale = sideMax / Math.max(space.width, space.height);
-  const [width, height] = [space.width, space.height].map((side) =>
-    Math.max(sideMin, Math.round(side * scale)),
-  );
+  const width = Math.max(sideMin, Math.round(space.width * scale));
+  const height = Math.max(sideMin, Math.round(space.height * scale));
   const picture = h('canvas', {
     ref: canvas,
     class: 'space',

@@ -83,9 +83,8 @@ export function ClaimView({
     .map((other) => other.id);
   const spokes = listSpokes({ space, claim, relations, rivals, textOf, nameOf });
   const own = claim.attestations.find(({ author }) => author === me)?.stance ?? 'abstain';
-  const [pro, contra] = ['support', 'dispute'].map(
-    (said) => claim.attestations.filter(({ stance }) => stance === said).length,
-  );
+  const pro = claim.attestations.filter(({ stance }) => stance === 'support').length;
+  const contra = claim.attestations.filter(({ stance }) => stance === 'dispute').length;
   const isAllCounted = pro === claim.support && contra === claim.dispute;
   const end = (claimId: string) =>
     claimId === id ? 'this claim' : pageLink(claimPlace(space, claimId), shortly(textOf(claimId), 100));

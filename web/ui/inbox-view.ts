@@ -201,9 +201,9 @@ function drawFields(value: unknown, nameOf: NameOf): ComponentChildren {
     return div({ title: value }, `${nameOf(value)} `, small(`(…${value.slice(-8)})`));
   }
   if (typeof value !== 'object' || value === null) return div('said', String(value));
-  const rows = Object.entries(value).map(([name, one]) => [
+  const rows = Object.entries(value).map(([name, field]) => [
     tag('dt')('', name),
-    tag('dd')('', drawFields(one, nameOf)),
+    tag('dd')('', drawFields(field, nameOf)),
   ]);
   return rows.length === 0 ? JSON.stringify(value) : tag('dl')('', rows);
 }

@@ -60,10 +60,10 @@ function layOutBoxes(nodes: readonly ShownNode[], agents: ShownAgents['agents'],
   const down = new Set(nodes.filter(({ isUp }) => !isUp).map(({ did }) => did));
   const shown = agents
     .map((agent, at) => ({ ...agent, at }))
-    .filter(
-      ({ isClient, load, skills, node }) =>
-        !isClient && (load !== undefined || skills.length > 0 || down.has(node)),
-    )
+    .filter(({ isClient, load, skills, node }) => {
+      const isWorker = load !== undefined || skills.length > 0 || down.has(node);
+      return !isClient && isWorker;
+    })
     .filter(({ isPerson, skills }) => !isPerson || skills.length > 0)
     .sort((a, b) => compareText(a.name, b.name));
   const byNode = Map.groupBy(shown, ({ node }) => node);

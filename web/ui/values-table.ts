@@ -21,7 +21,7 @@ function describeValue(value: unknown): string {
   if (typeof value !== 'object' || value === null) return String(value);
   if (Array.isArray(value)) return value.map(describeValue).join(', ');
   return Object.entries(value)
-    .map(([name, one]) => `${name}: ${describeValue(one)}`)
+    .map(([name, cell]) => `${name}: ${describeValue(cell)}`)
     .join(', ');
 }
 
@@ -43,7 +43,9 @@ export function ValuesTable({ nameOf, isBrief }: ValuesProps) {
 
   function listNames(dids: readonly string[]): string {
     const rest = dids.length - namedMax;
-    return dids.slice(0, namedMax).map(nameOf).join(', ') + (rest > 0 ? ` and ${rest} more` : '') || 'nobody';
+    const names = dids.slice(0, namedMax).map(nameOf).join(', ');
+    if (rest > 0) return `${names} and ${rest} more`;
+    return names || 'nobody';
   }
 
   const rows = shown.map(({ subject, predicate, value, status, agents, opponents, since, claim, rivals }) => [

@@ -164,8 +164,9 @@ export function layOutDots(count: number, columnCount?: number): readonly Spot[]
       const side = Math.max(columnCount, Math.ceil(count / columnCount));
       return { x: ((i % columnCount) + 0.5) / side, y: (Math.floor(i / columnCount) + 0.5) / side };
     }
-    const [angle, reach] =
-      count <= circleMax ? [(2 * Math.PI * i) / count, 1] : [i * goldenAngle, Math.sqrt((i + 0.5) / count)];
+    const isCircle = count <= circleMax;
+    const angle = isCircle ? (2 * Math.PI * i) / count : i * goldenAngle;
+    const reach = isCircle ? 1 : Math.sqrt((i + 0.5) / count);
     return { x: (1 + reach * Math.sin(angle)) / 2, y: (1 - reach * Math.cos(angle)) / 2 };
   });
 }

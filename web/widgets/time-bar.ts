@@ -15,7 +15,8 @@ export function usePlayer(knownMs: number, isGrowing: boolean, isPlaying = true)
   const [wanted, setWanted] = useState<-1 | 0 | 1>(isPlaying ? 1 : 0);
   const within = (ms: number) => Math.max(0, Math.min(knownMs, ms));
   const isAtEnd = !isGrowing && atMs >= knownMs;
-  const direction = (wanted > 0 && isAtEnd) || (wanted < 0 && atMs === 0) ? 0 : wanted;
+  const isAtLimit = (wanted > 0 && isAtEnd) || (wanted < 0 && atMs === 0);
+  const direction = isAtLimit ? 0 : wanted;
   useLayoutEffect(() => {
     if (direction === 0) return undefined;
     let lastMs = performance.now();

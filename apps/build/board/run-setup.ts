@@ -64,7 +64,8 @@ export async function runSetup(
     };
     await copyPaths(cwd, entry.outputs, entry.folder);
     applied.set(copy, entry);
-    if (cache.entries.push(entry) > entriesMax) await removeFolder(cache.entries.shift()!.folder);
+    cache.entries.push(entry);
+    if (cache.entries.length > entriesMax) await removeFolder(cache.entries.shift()!.folder);
     return undefined;
   });
   cache.last = Promise.allSettled([result]);

@@ -5,6 +5,7 @@ import { git, tryGit } from './run-git.ts';
 
 /** The gitlinks in the output of `git ls-files --stage -z` or `git ls-tree -r -z`, as path and commit. */
 export function parseGitlinks(listing: string): Map<string, string> {
+  // Captures the commit and the path of each entry with the mode 160000, which marks a submodule.
   const entries = listing.matchAll(/(?:^|\0)160000 (?:commit )?(\w+)(?: \d)?\t([^\0]+)/g);
   return new Map(Array.from(entries, ([, commit, path]) => [path!, commit!]));
 }

@@ -7,6 +7,7 @@ import { git, listChangedPaths, listCommits, tryGit, type WorkingCopy } from '..
 /** The file names and folders that the common test runners use. */
 const testPath =
   /(^|\/)(tests?|specs?|__tests__|testdata)\/|(^|[/._-])(test|spec)s?([._-][^/]*)?\.\w+$|Tests?\.\w+$/;
+/** Files that configure a test runner, such as `conftest.py`, `.npmrc` and `vitest.config.ts`. */
 const testSettingsPath =
   /(^|\/)((conftest|sitecustomize)\.py|\.?(pytest|tox)\.(ini|toml)|\.(npm|yarn)rc(\.yml)?|\.mocharc[^/]*|(jest|vitest|ava)\.config\.\w+)$/;
 /** How those runners skip a test. */

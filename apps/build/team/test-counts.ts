@@ -11,6 +11,7 @@ const total = /^(?:Ran|[ℹ#] tests) (\d+)/gm;
 const wholeFile = /^(?:[✔✖]|(?:not )?ok \d+ -) (\S+\.[cm]?[jt]s)(?: \(|$)/gm;
 /** pytest, Jest, Vitest, Mocha, AVA and Cargo. */
 const ended = /\b(\d+) (?:tests? )?(?:passed|failed|passing|failing)\b/g;
+/** The count of skipped tests in a runner's summary: `skipped=2`, `# todo 2` or `2 tests pending`. */
 const skipped =
   /\b(?:skipped|expected failures)=(\d+)|^[ℹ#] (?:skipped|todo) (\d+)|\b(\d+) (?:tests? )?(?:skipped|pending|ignored|todo|xfailed|deselected)\b/gm;
 

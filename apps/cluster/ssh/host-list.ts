@@ -51,7 +51,9 @@ function expand(pattern: string): readonly string[] {
 function listNumbers(range: string, pattern: string): readonly string[] {
   const [, first, last = first] = /^(\d{1,9})(?:-(\d{1,9}))?$/.exec(range) ?? [];
   const count = Number(last) - Number(first) + 1;
-  if (!(count >= 1)) throw wrong(`${pattern} is not a host or a range such as node[01-32].`);
+  // The count is NaN if the text is not a range.
+  const isRange = count >= 1;
+  if (!isRange) throw wrong(`${pattern} is not a host or a range such as node[01-32].`);
   return Array.from({ length: Math.min(count, hostsMax + 1) }, (_, step) =>
     String(Number(first) + step).padStart(first!.length, '0'),
   );

@@ -30,7 +30,8 @@ export function followLinks(root: string, { paths, omitted }: Listing): readonly
       return;
     }
 
-    if (!info.isFile() || !(listed.has(target) || isOnlyIgnored(target))) throw refuse(path);
+    const mayFollow = () => listed.has(target) || isOnlyIgnored(target);
+    if (!info.isFile() || !mayFollow()) throw refuse(path);
     if (!isSafePath(path)) {
       throw refuseProject(`Not every system allows the name ${JSON.stringify(path)}.`, leaveOut);
     }

@@ -51,7 +51,9 @@ export function serveLogs(agent: Agent, listReaders: (name: string) => readonly 
       text: text.toWellFormed(),
       ...(version && { version }),
     };
-    if (logs.get(name)!.push(line) > linesMax) logs.get(name)!.shift();
+    const kept = logs.get(name)!;
+    kept.push(line);
+    if (kept.length > linesMax) kept.shift();
   };
 }
 

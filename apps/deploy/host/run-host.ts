@@ -281,7 +281,9 @@ export async function runHost({
     if (isReportWanted) pauseMs = everyMs.rollCall;
     else if (sets.size > 0) pauseMs = everyMs.report;
 
-    if (!agent.isUp || (text === last.published && !isRollCallWanted && now() - times.report < pauseMs)) {
+    const isRecentlyReported = () =>
+      text === last.published && !isRollCallWanted && now() - times.report < pauseMs;
+    if (!agent.isUp || isRecentlyReported()) {
       return;
     }
     watch.publish({ report: own, isRollCall: isRollCallWanted }).catch(onProblem);

@@ -16,7 +16,8 @@ interface FileRequest extends DocumentFilter {
 /** Resolves with `undefined` for a request of another kind. @throws Error with the reason for the sender */
 export async function answerFileRequest({ files, share }: DocumentSource, request: FileRequest) {
   const { list, read, query, download, limit } = request;
-  if ((list ?? read ?? query ?? download) === undefined) return undefined;
+  const asksForNothing = (list ?? read ?? query ?? download) === undefined;
+  if (asksForNothing) return undefined;
   if (share !== 'passages') throw new Error('it shares only answers. Ask that agent a question');
   if (files === undefined) throw new Error('it can only be searched');
   const none = { passages: [], score: 0 };
@@ -72,13 +73,16 @@ function isSelected(passage: Excerpt, next: Excerpt | undefined, wanted: ReadReq
   const fold = (text = '') => text.normalize('NFKC').toLowerCase();
   const headings = [passage.heading, ...(passage.parentHeadings ?? [])];
   const endLine = (next?.line ?? 0) > (passage.line ?? 0) ? next!.line! - 1 : Infinity;
+  const isInPages =
+    lastPage === undefined ||
+    (passage.page !== undefined && passage.page >= (page ?? 1) && passage.page <= lastPage);
+  const isInLines =
+    (line ?? lastLine) === undefined ||
+    (passage.line !== undefined && endLine >= (line ?? 1) && passage.line <= (lastLine ?? Infinity));
+  const isInSection = () =>
+    section === undefined || headings.some((heading) => fold(heading).includes(fold(section)));
   return (
-    (digest === undefined || digestText(passage.text) === digest) &&
-    (lastPage === undefined ||
-      (passage.page !== undefined && passage.page >= (page ?? 1) && passage.page <= lastPage)) &&
-    ((line ?? lastLine) === undefined ||
-      (passage.line !== undefined && endLine >= (line ?? 1) && passage.line <= (lastLine ?? Infinity))) &&
-    (section === undefined || headings.some((heading) => fold(heading).includes(fold(section))))
+    (digest === undefined || digestText(passage.text) === digest) && isInPages && isInLines && isInSection()
   );
 }
 

@@ -36,8 +36,8 @@ export async function answerOperation(
   }
 
   const text = JSON.stringify(reply);
-  const first = emit === undefined ? [text] : [...text.match(pieces)!];
-  const result = first.pop();
-  for (const piece of first) await emit!(piece);
+  const textPieces = emit === undefined ? [text] : [...text.match(pieces)!];
+  const result = textPieces.pop();
+  for (const piece of textPieces) await emit!(piece);
   return { result };
 }

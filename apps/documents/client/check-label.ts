@@ -99,9 +99,10 @@ export async function selectStores(agent: Agent, owners: readonly string[], labe
   const stores = await Promise.all(storing.map((host) => readSource(agent, host.agent)));
   return stores
     .filter((store) =>
-      sources.every(
-        ({ agent: did, rule }) => did === store.agent || (rule && store.rule && coversRule(rule, store.rule)),
-      ),
+      sources.every(({ agent: did, rule }) => {
+        const isCovered = () => rule && store.rule && coversRule(rule, store.rule);
+        return did === store.agent || isCovered();
+      }),
     )
     .map((store) => store.agent);
 }

@@ -162,6 +162,7 @@ export function quotePassage(passage: string, source: string, isVerbatim = false
     const fence = '`'.repeat(1 + Math.max(2, ...(passage.match(/`+/g) ?? []).map(({ length }) => length)));
     return `${fence}\n${passage}\n${fence}\n\nSource: ${unescapeHostRanges(escaped(source))}`;
   }
+  // Removes the Markdown marks of headings and of bold text.
   const text = passage
     .replaceAll(/^ {0,3}(?:#{1,6}[ \t]+)+(?=\p{L}|\d)/gmu, '')
     .replaceAll(/\*\*(\S(?:[^*\n]*\S)?)\*\*/g, '$1');

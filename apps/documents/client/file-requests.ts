@@ -206,7 +206,7 @@ async function findOwner(
   const exact = allowed.filter((ownedDocument) => ownedDocument.file === file);
   const found = [
     ...Map.groupBy(exact.length > 0 ? exact : allowed, (ownedDocument) => ownedDocument.agent).values(),
-  ].map(([one]) => one!);
+  ].map(([firstOfOwner]) => firstOfOwner!);
   if (found.length === 1) return found[0]!.agent;
   if (found.length > 1) {
     throw refusal(file, `several owners have it. Name one of ${found.map(({ name }) => name).join(', ')}`);

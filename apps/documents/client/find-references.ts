@@ -91,9 +91,9 @@ export async function findReferences(
       .filter(([best]) => best!.reference?.isLikelyChange && !isOriginal(best!))
       .filter(([best], rank) => rank === 0 || isByNumber(best!));
     return files.flatMap((own, rank) =>
-      own.slice(0, isNaming(own[0]!) && rank < 2 ? 2 : 1).map(({ reference, ...one }) => ({
-        ...one,
-        ...(anchor.label && { label: mergeOwners([...anchor.label, ...(one.label ?? [])]) }),
+      own.slice(0, isNaming(own[0]!) && rank < 2 ? 2 : 1).map(({ reference, ...passage }) => ({
+        ...passage,
+        ...(anchor.label && { label: mergeOwners([...anchor.label, ...(passage.label ?? [])]) }),
         ...(reference && { reference: { ...reference, isLikelyChange: likely.includes(own) } }),
         ...(isNaming({ reference }) && { refersTo: file }),
       })),
@@ -138,6 +138,7 @@ function describeSubject(question: string, { heading = '', title, text }: Passag
   );
   const sentences = text
     .replaceAll(/^#.*\n/gm, '')
+    // Splits after a sentence, at a blank line, and before a list item, a heading or a table row.
     .split(/(?<=[.!?。])\s+|\n(?=[-*#|\d]|\n)|\n(?=.*\|)/)
     .filter((sentence) => !sentence.startsWith('#'));
   const rate = (sentence: string) =>

@@ -73,6 +73,7 @@ function readDates({ file, title, opening }: Head): readonly string[] {
         ? readings[0]!.slice(0, 4)
         : readings[0]!.replace('-*', '').replaceAll(/-(\d)\b/g, '-0$1'),
     );
+  // Finds a year such as `2024`, unless it is part of a code such as `INV-2024`, `2024/17` or `2024-001`.
   const years =
     `${file.replace(/^.*\//, '')} ${title}`.match(/(?<![\d/]|\p{Lu}-)20\d\d(?![\d/]|-\d{3})/gu) ?? [];
   return [...new Set(dates.length > 0 ? dates : years)].sort();
@@ -105,6 +106,7 @@ const isMonth = (word: string) => findFacts(`in ${word}`).some(({ kind }) => kin
 
 /** The file names of two editions differ only in a year. */
 function isEdition({ file: a = '' }: Evidence, { file: b = '' }: Evidence): boolean {
+  // A file's name without its extension and its year: `prices 2024.pdf` becomes `prices `.
   const stemOf = (file: string) => file.replace(/\.\w+$/, '').replace(/(?<!\d)20\d\d(?![\d-])/, '');
   return a !== b && stemOf(a) === stemOf(b);
 }

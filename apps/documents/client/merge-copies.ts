@@ -58,7 +58,7 @@ export function mergeCopies<Found extends ScoredExcerpt & Partial<Passage>>(
 
 /** A result must not name a file that some of its readers may not know. */
 const haveSameAudience = (a: Partial<Passage>, b: Partial<Passage>) =>
-  a.agent === b.agent || !(a.isRestricted || b.isRestricted);
+  a.agent === b.agent || (!a.isRestricted && !b.isRestricted);
 
 interface Wording {
   readonly words: string;
@@ -74,6 +74,8 @@ function wordingOf({ parentHeadings = [], heading = '', title, text }: ScoredExc
     [...headings, body]
       .join('\n')
       .toLowerCase()
+      // A word is a number with its sign, one Chinese character, a run of other letters, or a symbol such as
+      // `€`.
       .match(/[-−(]?\p{N}+(?:[.,]\p{N}+)*|\p{sc=Han}|(?:(?!\p{sc=Han})[\p{L}\p{M}])+|(?![|`])[\p{S}%]/gu) ??
     [];
   return {

@@ -148,11 +148,8 @@ export async function searchDocuments(
           placement: placements.get(owner),
         });
   };
-  const isAll =
-    init.all === true ||
-    isLabelled(init) ||
-    (init.owners ?? init.among ?? init.about) !== undefined ||
-    Object.keys(filter).length > 0;
+  const hasChosenOwners = (init.owners ?? init.among ?? init.about) !== undefined;
+  const isAll = init.all === true || isLabelled(init) || hasChosenOwners || Object.keys(filter).length > 0;
   const candidates = init.all === true ? searchable : searchable.slice(0, askedMax);
   const replies = new Map<Did, OwnerReply | string>();
   const isNamed = findTitlesIn(text);
@@ -171,7 +168,8 @@ export async function searchDocuments(
   const refused: Did[] = [];
   for (const owner of owners) {
     const reply = replies.get(owner.agent);
-    if (typeof reply === 'string' ? await excludesRequester(agent, owner, delegation) : reply?.isRefused) {
+    const isRefused = typeof reply === 'string' ? await excludesRequester(agent, owner, delegation) : reply?.isRefused;
+if (isRefused) {
       refused.push(owner.agent);
     }
   }

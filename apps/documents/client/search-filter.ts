@@ -35,7 +35,7 @@ export function checkFilter(given: DocumentFilter): DocumentFilter {
     throw new AmpError('AMP-1502', `The filter "since" (${since}) is after "until" (${until}).`);
   }
   if (error === undefined) {
-    return Object.fromEntries(Object.entries(data).filter(([, one]) => one !== undefined));
+    return Object.fromEntries(Object.entries(data).filter(([, value]) => value !== undefined));
   }
   const { path, message } = error.issues[0]!;
   throw new AmpError('AMP-1502', `The filter "${String(path[0])}" ${oneLine(message, 100)}.`);
@@ -46,11 +46,9 @@ export function matchesFilter(
   { file, date }: { readonly file: string; readonly date?: string | undefined },
   { path, since, until }: DocumentFilter,
 ): boolean {
-  return (
-    (since === undefined || (date !== undefined && date >= since)) &&
-    (until === undefined || (date !== undefined && date.slice(0, until.length) <= until)) &&
-    (path === undefined || matchesPath(file, path))
-  );
+  const isAfterStart = since === undefined || (date !== undefined && date >= since);
+  const isBeforeEnd = until === undefined || (date !== undefined && date.slice(0, until.length) <= until);
+  return isAfterStart && isBeforeEnd && (path === undefined || matchesPath(file, path));
 }
 
 /** `wanted` is a DID, or a name with or without the number that ampmesh appends. */

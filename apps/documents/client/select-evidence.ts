@@ -56,6 +56,7 @@ export function toWords(text: string): string {
   const words = text
     .normalize('NFKC')
     .toLowerCase()
+    // A word is one Chinese character, or a run of other letters and digits.
     .match(/\p{sc=Han}|(?:(?!\p{sc=Han})[\p{L}\p{N}\p{M}])+/gu);
   return ` ${words?.join(' ') ?? ''} `;
 }

@@ -134,7 +134,8 @@ export function identifyHost(agent: Agent, did: string): Promise<Identity> {
     });
     cache.batch = { dids, found };
   }
-  const at = cache.batch.dids.push(did) - 1;
+  const at = cache.batch.dids.length;
+  cache.batch.dids.push(did);
   const unproven: Identity = { agent: did, groups: [] };
   return remember(
     cache.hosts,

@@ -36,6 +36,7 @@ function findInWorkbook(read: (name: string) => string): readonly StruckCells[] 
   return splitAt(read('xl/workbook.xml'), 'sheet').map((sheet) => {
     const xml = read(posix.resolve('/xl', paths.get(attributeOf(sheet, 'id')) ?? '').slice(1));
     const struck = new Map<number, number[]>();
+    // Finds each cell's tag with the number of its style, as in `<c r="A1" s="3">`.
     for (const [tag, style] of xml.matchAll(/<(?:\w+:)?c(?=\s)[^<>]*?\ss=["'](\d+)[^<>]*/g)) {
       if (!formats[Number(style)]) continue;
       const [, letters = '', number] = /\sr=["']([A-Z]+)(\d+)/.exec(tag) ?? [];

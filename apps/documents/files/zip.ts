@@ -18,18 +18,18 @@ export function listZipEntries(buffer: Buffer): readonly ZipEntry[] {
   const entries: ZipEntry[] = [];
   let at = buffer.readUInt32LE(end + 16);
   for (let index = 0; index < buffer.readUInt16LE(end + 10); index += 1) {
-    const [nameBytes, extraBytes, commentBytes] = [28, 30, 32].map((place) =>
-      buffer.readUInt16LE(at + place),
-    );
+    const nameBytes = buffer.readUInt16LE(at + 28);
+    const extraBytes = buffer.readUInt16LE(at + 30);
+    const commentBytes = buffer.readUInt16LE(at + 32);
     entries.push({
-      name: buffer.toString('utf8', at + 46, at + 46 + nameBytes!),
+      name: buffer.toString('utf8', at + 46, at + 46 + nameBytes),
       isEncrypted: (buffer.readUInt16LE(at + 8) & 1) === 1,
       method: buffer.readUInt16LE(at + 10),
       packedBytes: buffer.readUInt32LE(at + 20),
       bytes: buffer.readUInt32LE(at + 24),
       at: buffer.readUInt32LE(at + 42),
     });
-    at += 46 + nameBytes! + extraBytes! + commentBytes!;
+    at += 46 + nameBytes + extraBytes + commentBytes;
   }
   return entries;
 }

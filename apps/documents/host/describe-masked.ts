@@ -4,6 +4,7 @@ import { listSome } from './extract/extracted.ts';
 
 const namedFilesMax = 3;
 const namedFieldsMax = 20;
+/** Captures the name of a field whose value was masked, as in `password=[credential]`. */
 const maskedField = /(?<![\w.-])([\w.-]{1,80})[\\"']{0,2} ?[=:] ?[\\"']{0,2}\[credential\](?!@)/g;
 
 /** Records have no index, so their owner learns of each masked field from the first reply that has it. */

@@ -146,10 +146,11 @@ export class FolderIndex {
 
   /** Gives the first read a moment. @throws Error if the folder is absent, or has not been listed yet */
   async untilSearchable(): Promise<void> {
+    const hasWorkLeft = () => !this.#isChecked || this.pendingCount > 0;
     if (
       !this.#hasRead &&
       this.#absence === undefined &&
-      (!this.#isChecked || this.pendingCount > 0) &&
+      hasWorkLeft() &&
       performance.now() < this.#startMs + queryMs
     ) {
       await Promise.race([this.#firstRead.promise, sleep(queryMs, undefined, { ref: false })]);

@@ -128,10 +128,12 @@ export function listFolder(given: string, filesMax = Number.POSITIVE_INFINITY, r
     if (isNodeFolder(folder)) return;
     for (const entry of entries) {
       const path = join(folder, entry.name);
+      const isEditorLeftover = () =>
+        !entry.isDirectory() && isEditorFile(entry.name, names) && !isOldLog(entry.name);
       if (
         exit?.isOwnExclusion(path, entry.isDirectory()) ||
         entry.name.startsWith('.') ||
-        (!entry.isDirectory() && isEditorFile(entry.name, names) && !isOldLog(entry.name)) ||
+        isEditorLeftover() ||
         isIgnored(path, entry.isDirectory(), [...ignores, own])
       ) {
         continue;

@@ -81,6 +81,7 @@ export interface FileFacts {
   readonly provisional?: readonly (Uint8Array | null)[];
 }
 
+/** A date such as `2024-01-31`, with no digit next to it. */
 const dayInName = /(?<!\d)\d{4}-(?:0[1-9]|1[0-2])-(?:0[1-9]|[12]\d|3[01])(?!\d)/;
 
 /** SQLITE_IOERR_SHMSIZE: on a full disk, the index of the write-ahead log does not fit. */

@@ -8,7 +8,8 @@ const charsMax = 600;
 
 /** Keeps the first line, and the lines around the one that has the link or most of the question. */
 export function cutToMatch({ text, link, isRecord }: PooledFact, question: string): string {
-  if (text.length <= charsMax || (isRecord && !isCommit(text)) || (link ?? question) === '') return text;
+  const mustStayWhole = () => isRecord && !isCommit(text);
+  if (text.length <= charsMax || mustStayWhole() || (link ?? question) === '') return text;
   const lines = text.split('\n');
   const { cover } = weighQuestion(question, lines);
   const scores = lines.map((line) => (link === undefined ? cover(line) : Number(hasWhole(line, link))));

@@ -167,8 +167,9 @@ export function describeGrounds(team: TeamView | undefined, certificateLink?: st
   });
   const link = certificateLink === undefined ? '' : ` [Certificate](${certificateLink})`;
   const won = vote?.options.findIndex(({ option }) => option === vote.outcome) ?? -1;
+  const isVotedFor = (at: number) => vote!.options[at]!.voters.length > 0;
   const listLosers = (hasVotes: boolean) =>
-    counts?.filter((_, at) => at !== won && vote!.options[at]!.voters.length > 0 === hasVotes).join('; ');
+    counts?.filter((_, at) => at !== won && isVotedFor(at) === hasVotes).join('; ');
   const isAlone =
     team.voting?.caution !== undefined && vote?.options.flatMap(({ statedBy }) => statedBy).length === 1;
   const dissent = listLosers(true);

@@ -30,10 +30,8 @@ async function runStages(agent: Agent, given: RoutedInit, route: Route): Promise
   checkRequest(init);
   if (!isGuest) await restrictFiles(agent, init);
   // 1. Cache: reuse the answer to the same request.
-  const isPlain =
-    route.isPlain === true ||
-    isGuest ||
-    (init.folders ?? init.on ?? init.audience ?? init.label) !== undefined;
+  const isRestricted = (init.folders ?? init.on ?? init.audience ?? init.label) !== undefined;
+  const isPlain = route.isPlain === true || isGuest || isRestricted;
   if (isPlain && init.isShared === true) {
     init.onProblem?.(new AmpError('AMP-2402', 'The answer is not shared: this request bypasses the cache.'));
   }

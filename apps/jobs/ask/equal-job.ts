@@ -93,7 +93,7 @@ export function joinEqualJob(agent: Agent, init: AskInit, run: RunOwn): Promise<
     // Without `givesWay`, a job never yields.
     return run(
       {
-        isWatched: !(init.isPrivate || init.only || init.needs),
+        isWatched: !init.isPrivate && !init.only && !init.needs,
         isUnlisted: init.isPrivate === true,
         ...init,
         isPrivate: true,

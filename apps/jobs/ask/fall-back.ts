@@ -20,10 +20,12 @@ export async function fallBack(
 ): Promise<JobResult> {
   // With these options there is no second job to fall back on. For example, it would get the whole budget
   // again.
-  if ((init.only ?? init.needs ?? init.budget ?? init.vote ?? init.each) !== undefined) return run(init);
+  const hasConstraints = (init.only ?? init.needs ?? init.budget ?? init.vote ?? init.each) !== undefined;
+  if (hasConstraints) return run(init);
   const startedAtMs = Date.now();
   const first = await run(init).catch(keepNobodyOffered);
-  if (!(first instanceof AmpError || isDeclinedByAll(first))) return first;
+  const isUntaken = first instanceof AmpError || isDeclinedByAll(first);
+  if (!isUntaken) return first;
   const tried = first instanceof AmpError ? [] : first.offers.map((offer) => offer.agent);
   const nearest =
     tried.length === 0
@@ -49,7 +51,8 @@ export async function fallBack(
       only: [did],
       chosen: 'by-guess',
     }).catch(keepNobodyOffered);
-    if (!(next instanceof AmpError || isDeclinedByAll(next))) return next;
+    const isUntakenAgain = next instanceof AmpError || isDeclinedByAll(next);
+    if (!isUntakenAgain) return next;
   }
   if (first instanceof AmpError) throw first;
   return first;

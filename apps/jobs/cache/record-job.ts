@@ -51,8 +51,8 @@ export function recordJob(
 
   function write(view: JobView): void {
     claim('goal', 'goal', view.goal);
-    for (const [at, one] of known.entries()) {
-      claim(`known-${at}`, 'hypothesis', one.text, { tags: ['known'], evidence: [one.id] });
+    for (const [at, knownEntry] of known.entries()) {
+      claim(`known-${at}`, 'hypothesis', knownEntry.text, { tags: ['known'], evidence: [knownEntry.id] });
     }
     for (const [at, { text, by, place, holder, clue, disputes }] of (view.team?.facts ?? []).entries()) {
       const evidence = [oneLine(place === undefined ? by : `${by}: ${place}`, 200)];
@@ -74,9 +74,11 @@ export function recordJob(
         relate(contribution.supersededBy, 'supersedes', contribution.id);
       }
     }
-    for (const [at, one] of view.requirements.entries()) {
-      claim(`part-${at}`, 'requirement', one.text);
-      if (one.state === 'met') for (const by of one.contributions) relate(by, 'meets', `part-${at}`);
+    for (const [at, requirement] of view.requirements.entries()) {
+      claim(`part-${at}`, 'requirement', requirement.text);
+      if (requirement.state === 'met') {
+      for (const by of requirement.contributions) relate(by, 'meets', `part-${at}`);
+      }
     }
     for (const concern of view.concerns) {
       claim(concern.id, 'question', readableText(concern.content), {

@@ -98,7 +98,8 @@ Existing programs as agents (docs/agents.md):
       throw new AmpError('AMP-1502', '--mesh is for a command. Connect other agents to the MCP server.');
     }
     const threshold = Number(flags.threshold ?? fitMin);
-    if (!(threshold >= 0 && threshold <= 1)) {
+    const isInRange = threshold >= 0 && threshold <= 1;
+    if (!isInRange) {
       throw new AmpError('AMP-1502', `--threshold is a number from 0 to 1, not "${flags.threshold}".`);
     }
     if (flags.can?.some((text) => text.trim() === '') ?? flags.a2a === undefined) {

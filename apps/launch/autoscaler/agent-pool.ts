@@ -135,9 +135,9 @@ export class KindPool {
   }
 
   stopOne(which: 'idle' | 'any'): void {
-    const one = this.#listIdle()[0] ?? (which === 'any' ? this.#serving.at(-1) : undefined);
-    if (one !== undefined) {
-      this.#drain(one, which === 'idle' ? 'idle' : 'more agents than `max` are running in the mesh');
+    const chosen = this.#listIdle()[0] ?? (which === 'any' ? this.#serving.at(-1) : undefined);
+    if (chosen !== undefined) {
+      this.#drain(chosen, which === 'idle' ? 'idle' : 'more agents than `max` are running in the mesh');
     }
   }
 
@@ -238,23 +238,23 @@ export class KindPool {
       issueProof: this.#init.issueProof,
       log: (line) => note(line.replace(`${file.name}: `, '')),
       onStarted: ([name]) => {
-        one.name = name!;
-        one.activeAtMs = Date.now();
+        instance.name = name!;
+        instance.activeAtMs = Date.now();
         note(`started ${name}, version ${file.version}, as process ${host.process.pid}`);
         if (this.#onTrial !== undefined || share < 1) this.#tellShares();
       },
       onCounts: ({ open, done, failed }, before, isActive) => {
         if (done > before.done) this.#init.onWork?.(version.file.name);
-        if (isActive) one.activeAtMs = Date.now();
-        one.open = open;
+        if (isActive) instance.activeAtMs = Date.now();
+        instance.open = open;
         version.done += done - before.done;
         version.failed += failed - before.failed;
       },
-      onCrash: (reason) => this.#backOff(one, reason, Date.now() - startedAtMs),
+      onCrash: (reason) => this.#backOff(instance, reason, Date.now() - startedAtMs),
     });
 
-    const one: Instance = { version, host, open: 0, activeAtMs, isDraining: false };
-    this.#instances.add(one);
+    const instance: Instance = { version, host, open: 0, activeAtMs, isDraining: false };
+    this.#instances.add(instance);
   }
 
   #backOff(instance: Instance, reason: string, ranMs: number): void {

@@ -21,7 +21,8 @@ export function createPassageExpert({ did, name }: Agent, source: DocumentSource
       : [];
   return {
     async judge({ query, files }) {
-      const [best] = files.length > 0 ? [] : await find(query);
+      const hits = files.length > 0 ? [] : await find(query);
+      const [best] = hits;
       return best && { confidence: best.score, offer: 'Passages from its documents', provides: [part] };
     },
     async contribute({ view, mine }) {

@@ -148,7 +148,7 @@ export const toolShape = {
     .default(false),
 };
 const toolEntry = fields(toolShape, 'must be like "- mcp: COMMAND", or the path of an .mcp.json')
-  .refine((tool) => (tool.mcp === undefined) !== (tool.agent === undefined), {
+  .refine(({ mcp, agent }) => (mcp === undefined ? agent !== undefined : agent === undefined), {
     error: 'must have either mcp or agent',
   })
   .refine((tool) => tool.agent === undefined || tool.share === false, {

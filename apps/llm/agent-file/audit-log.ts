@@ -137,7 +137,8 @@ export async function* readAuditLog(
       if (!checkSignature(keys, { signer, sig, bytes: signingBytes(domain, body) })) {
         throw new Error('the agent did not sign this');
       }
-      if (line.cut === undefined ? line.before !== before : number > 1) {
+      const isChainBroken = line.cut === undefined ? line.before !== before : number > 1;
+if (isChainBroken) {
         throw new Error('a line before this one is missing or was changed');
       }
     } catch (error) {

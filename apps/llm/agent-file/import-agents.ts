@@ -64,6 +64,7 @@ function importCrew(members: readonly (readonly [string, Fields])[], values: Fie
 }
 
 function importSubagent(path: string, text: string): ImportedAgents {
+  // Captures the front matter between two `---` lines, and the text after it.
   const [, head, body = ''] =
     /^\s*---[ \t]*\n(.*?)\n---[ \t]*(?:\n|$)(.*)/s.exec(text.replaceAll(/\r\n?/g, '\n')) ?? [];
   const {
@@ -96,6 +97,7 @@ function importSubagent(path: string, text: string): ImportedAgents {
 
 /** Descriptions in these files often hold an unquoted ": " or " #", so a one-line description is quoted first. */
 function readFrontMatter(path: string, head: string): Fields {
+  // Quotes a plain description of one line, because a colon in it would be invalid YAML.
   const quoted = head.replace(
     /^description: +([^"'|>\s].*)$(?!\n[ \t]+\S)/m,
     (_, value: string) => `description: ${JSON.stringify(value)}`,

@@ -68,7 +68,8 @@ export function watchSpace(
       self: agent.did,
       similarity: init.similarity ?? wordSimilarity,
       async plan(change) {
-        if (init.isPaused?.() || !(isRequest(change) || change.status === 'disputed')) return undefined;
+        const deservesLook = () => isRequest(change) || change.status === 'disputed';
+        if (init.isPaused?.() || !deservesLook()) return undefined;
         const request = await findRequest(memory, change);
         if (request === undefined || answered.has(request.id)) return undefined;
         return {

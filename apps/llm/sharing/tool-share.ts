@@ -97,11 +97,11 @@ function openIndex({ agent, store, warn }: AgentSeat) {
 
   async function set(records: readonly Agent['capabilities'][number][]): Promise<void> {
     while (agents.length * recordsPerAgent < records.length) agents.push(await connect(agents.length));
-    for (const [at, one] of agents.entries()) {
+    for (const [at, toolAgent] of agents.entries()) {
       const own = records.slice(at * recordsPerAgent, (at + 1) * recordsPerAgent);
       // Numbers, because a withdrawn name counts against the limit for a day.
       announce(
-        one,
+        toolAgent,
         own.map((record, number) => ({ ...record, capability: `tool-${number}` })),
       );
     }

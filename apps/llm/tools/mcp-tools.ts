@@ -50,7 +50,8 @@ export async function openMcpTools(
   listener?: ToolListener,
 ) {
   const { mcp = '' } = entry;
-  const [command = '', ...args] = typeof mcp === 'string' ? splitCommand(mcp) : mcp;
+  const commandWords = typeof mcp === 'string' ? splitCommand(mcp) : mcp;
+  const [command = '', ...args] = commandWords;
   const key = secrets.read(entry.key);
   // Beside these it gets PATH, HOME and the like, and so no key of a model.
   const [env, ownHeaders] = [entry.env, entry.headers].map((all = {}) =>

@@ -2,6 +2,10 @@
 
 /** The arguments between a program and its password. */
 const gap = /[^\r\n|;]{0,120}?/.source;
+/**
+ * Captures a flag's value of 4 to 200 characters. Another flag or a placeholder such as `$TOKEN` is no
+ * value.
+ */
 const flagValue = /["']?(?![-$<{[])((?:[^\s"'`\\]|\\\\|\\(?!["n])){4,200})/.source;
 /** A manual continues with prose or a name in capitals, so such a value needs a digit or mixed case. */
 const unlikeProse = /(?=\S{0,80}(?:\d|[a-z][A-Z]))/.source;
@@ -15,7 +19,7 @@ export const namedFlag = after(
   '-pass(?:in|out|word)? ["\']?pass:',
 );
 
-/** Only the program says so. */
+/** Short flags such as `-p`, which carry a password only after certain programs. */
 export const shortFlag = after(
   `\\b(?:mysql|mariadb|7z[ar]? )${gap} -p`,
   '\\bsshpass -p ?',

@@ -154,7 +154,8 @@ function findAfter(text: string, name: Name) {
     end = start + value.length;
 
     const candidate = { value, gap: text.slice(name.end, start), rest: text.slice(end, end + 3) };
-    if (label === undefined ? isOwnValue(name, candidate) : isLaterValue(name, candidate, label)) {
+    const isSecretValue = label === undefined ? isOwnValue(name, candidate) : isLaterValue(name, candidate, label);
+if (isSecretValue) {
       return {
         start,
         end: end + (matchAt(valueRest[/["']$/.test(signs) ? 'quoted' : 'bare'], text, end)?.[0].length ?? 0),
@@ -254,9 +255,8 @@ function isLaterValue({ kind }: Name, { value, gap, rest }: Candidate, label: st
   const opacity = measureOpacity(value);
   if (!/(?:^ \S+:| for [^,]+:|->| is| to) ["']?$/.test(gap)) return false;
   if (kind === 'code') return opacity >= opacities.chosen || /^\d{6,8}$/.test(value);
-  return (
-    opacity >= opacities.random || (kind === 'password' && opacity === opacities.chosen && isMixed(value))
-  );
+  const isChosenPassword = () => kind === 'password' && opacity === opacities.chosen && isMixed(value);
+  return opacity >= opacities.random || isChosenPassword();
 }
 
 const isQuoted = (gap: string) => /["'>]$/.test(gap);

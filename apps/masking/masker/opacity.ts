@@ -11,6 +11,7 @@ const charsMin = { chosen: 8, random: 16 } as const;
 const changeShareMin = { withDigits: 0.2, withoutDigits: 0.32 } as const;
 const capitalShareMin = 0.33;
 const vowelShareMin = 0.2;
+/** A change between kinds of characters, as in `aB`, `a1` and `1a`. `Ab` is none, because words begin so. */
 const change = /[a-z](?=[A-Z\d])|[A-Z](?=\d)|\d(?=[A-Za-z])/g;
 /** A variable, a flag, a time, an amount, a version, a file, a host, an address, an object or a hidden value. */
 const otherValue =

@@ -2,6 +2,10 @@
 import type { FoundCredential } from './found-credential.ts';
 
 const kind = 'private-key';
+/**
+ * Captures the body of a PEM private key: up to three header lines, then Base64. Line breaks may be
+ * escaped, as in JSON.
+ */
 const plainKey =
   /-----BEGIN ?[A-Z ]{0,20}PRIVATE KEY(?: BLOCK)?-----(?:\s|\\{1,4}[rn]){0,80}((?:[\w-]{1,20}: .{1,80}\s{1,4}){0,3}(?:[A-Za-z\d+/]{12}|[A-Za-z\d+/]{3,11}(?![^\r\n\\=]))(?:[A-Za-z\d+/=\s]|\\(?!\\{0,4}")){0,12000})/dg;
 const marker = /-----(BEGIN|END) ?[A-Z ]{0,20}PRIVATE KEY/g;

@@ -37,12 +37,14 @@ export const rules: readonly Rule[] = [
     ...format(
       'ampmesh-token-file',
       [],
+      // The whole text is 43 characters of Base64url in mixed case.
       /^\uFEFF?(?=[\w-]{0,42}[A-Z]{2})(?=[\w-]{0,42}[a-z])([\w-]{43})\s*$/dg,
     ),
     suspect: (text) => (text.trim().length === 43 ? [0] : []),
     spansLines: true,
   },
   {
+    // Matches a whole line of two Base64url fields, of 43 and 64 characters.
     ...format('ampmesh-key', [], /(?<![^\n])([\w-]{43}\.[\w-]{64})$/dgm),
     suspect: listKeyLines,
     spansLines: true,
@@ -58,6 +60,7 @@ export const rules: readonly Rule[] = [
     ...format(
       'aws',
       ['secret_acc', 'secretacc'],
+      // Matches `secret_access_key = …`, except the example key of AWS's documentation.
       /secret_?access_?key["']?\s{0,80}(?::|=>|=)\s{0,80}["']?(?![\w/+]{30}EXAMPLEKEY)([A-Za-z\d/+=]{40})/dgi,
     ),
     spansLines: true,
@@ -66,6 +69,7 @@ export const rules: readonly Rule[] = [
   format(
     'api-key',
     ['sk-', 'hf_', 'gho_', 'ghp_', 'github_pat_', 'k_live_'],
+    // Matches tokens that begin like `sk-`, `hf_`, `ghp_` or `sk_live_`, and look random.
     /(?<![\w-])((?:sk-|hf_|gh[op]_|github_pat_)(?=[\w-]{0,40}[a-z][A-Z])[\w-]{34}[\w-]*|[sr]k_live_(?=\w{0,24}\d)\w{24}\w*)/dg,
   ),
   format(
@@ -76,6 +80,7 @@ export const rules: readonly Rule[] = [
   format(
     'cookie',
     ['cookie'],
+    // Matches a header such as `Cookie: session=…`.
     /\b(?<field>cookie)[\\"']{0,2} ?[:=][\\"' []{0,4}([\w.-]{1,80}=[^\r\n\t"'\\,]+)/dgi,
   ),
   format('flag', ['pass', 'token', 'secret', 'key'], namedFlag),
@@ -100,21 +105,25 @@ export const rules: readonly Rule[] = [
   format(
     'key-variable',
     ['key'],
+    // Matches `STRIPE_KEY=…` if the value contains a digit.
     /_KEY(?<=(?<field>\w{1,80}))(?:=["']?|["']? ?[:=] ?["']|: )(?=[\w+/-]{0,80}\d)([\w+/=-]{8,200})/dg,
   ),
   format(
     'sql-password',
     ['pass', 'identified'],
+    // Matches the SQL clauses `PASSWORD '…'` and `IDENTIFIED BY '…'`, except with a placeholder.
     /\b(?:password|identified by) '(?![$<{[])([^'\s]{1,200})'/dgi,
   ),
   format(
     'password-hash',
     ['$2a$', '$2b$', '$2y$', 'argon2', 'pbkdf2_'],
+    // Matches a password hash of bcrypt (`$2b$12$…`), Argon2 or PBKDF2.
     /((?:\$2[aby]\$\d\d|\$argon2i?d?\$v=\d+\$[\w=,]{1,40}|pbkdf2_sha\d+\$\d+)\$[\w./+$=]{20,200})/dg,
   ),
   format(
     'assignment',
     ['pass', 'token', 'secret', 'key'],
+    // Matches a pair in JSON, such as `"name": "db_password", "value": "…"`.
     /"(?:name|key)": ?"(?<field>[\w.-]{0,80}(?:password|secret|token|api_?key))", ?"value": ?"((?:[^"\\\r\n]|\\.){1,4096})"/dgi,
   ),
   format(
@@ -127,6 +136,7 @@ export const rules: readonly Rule[] = [
     ...format(
       'assignment',
       ['pass', 'token', 'secret', 'key'],
+      // Matches a pair in YAML: the line `name: DB_PASSWORD`, then the line `value: …`.
       /name: ["']?(?<field>[\w.-]{0,80}(?:pass(?:word|wd)?|secret|token|(?:api|access|secret)_?key))["']?\r?\n[ \t]{1,80}value: ["']?(?![$<{|>])([^\r\n"']{1,4096})/dgi,
     ),
     spansLines: true,
@@ -134,10 +144,12 @@ export const rules: readonly Rule[] = [
   format(
     'assignment',
     ['define('],
+    // Matches a PHP constant, such as `define('DB_PASSWORD', '…')`.
     /define\( ?["'](?<field>\w{0,40}(?:PASS(?:WORD)?|SECRET|TOKEN|_KEY|_SALT))["'], {0,20}["']([^\r\n"']{1,200})/dg,
   ),
   { triggers: ['insert into'], find: findInsertedValues },
   {
+    // Matches the password in `://user:password@`, except a placeholder.
     ...format('url-password', [], /:\/\/[^\s:/@"']{0,100}:(?![$<{*])([^\s/"',]{1,200})@/dg),
     suspect: listUserEnds,
   },
@@ -147,11 +159,13 @@ export const rules: readonly Rule[] = [
   format(
     'database-connection-string',
     ['tcp(', 'unix(', 'oracle'],
+    // Matches the password in `user:password@tcp(` and in `oracle:thin:user/password@`.
     /(?:\w:(?=[^\s@]{1,200}@(?:tcp|unix)\()|oracle:\w{1,8}:\w{1,80}\/)([^\s@"]{1,200})@/dg,
   ),
   format(
     'database-connection-string',
     ['postgres', 'mysql', 'mongodb'],
+    // Matches the password in a database URL, such as `postgres://user:password@`.
     /(?:postgres(?:ql)?|mysqlx?|mongodb(?:\+srv)?):\/\/[^\s:/"]{1,100}:(?!\{|\d+,)([^\s@/"]{1,200})@/dgi,
   ),
   { triggers: ['pass', 'pwd', 'secret', 'token', 'key', 'sess', 'sig'], find: findAssignments },

@@ -26,6 +26,10 @@ export interface SecretCell {
 type ValueTest = (value: string) => boolean;
 
 const storedForm = /_?(?:hash(?:ed)?|digest|salt|encrypted|enc|plain(?:text)?|\d)$/;
+/**
+ * The end of a field's name that suggests a secret, such as `password`, `api_key`, `cvv` or
+ * `recovery_codes`.
+ */
 const secretField =
   /(?:pass_?(?:word|wd|phrase|code)|secret|(?:api|access|private|secret|session|signing|encryption)_?key|(?:^|_)(?:pwd|cvv|cvc)|(?:reset|recovery|backup|verification|otp)_(?:codes?|seed)|^(?:credit_)?card_number)$/;
 /** These names also have harmless meanings, so the value decides. */
@@ -42,6 +46,7 @@ const isFilled: ValueTest = (value) => value.length > 1 && !placeholder.test(val
 const isOpaque: ValueTest = (value) =>
   isFilled(value) &&
   !isFraction(value) &&
+  // The value is one word of 16 or more characters, or of 6 or more with a digit or a symbol.
   /^(?:(?:Bearer|Basic) )?(?:\S{16,}|(?=\S*[\d!#$%&*])\S{6,})$/.test(value);
 const isLongKey: ValueTest = (value) => /^\S{16,}$/.test(value) && !/^[a-z_.]+$/.test(value);
 

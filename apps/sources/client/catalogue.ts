@@ -94,7 +94,9 @@ function describeEntry({ sources, logs, tables, textFiles, textFileCount }: Entr
 }
 
 function describeLog({ name, fileCount, since, until, sample, isAccessLog }: LogDescription): string {
-  const [first, last] = [since, until].map((at) => (at === undefined ? '?' : showTime(at).slice(0, 16)));
+  const showBound = (at: typeof since) => (at === undefined ? '?' : showTime(at).slice(0, 16));
+  const first = showBound(since);
+  const last = showBound(until);
   const facts = [
     `${isAccessLog ? 'requests' : 'lines'} of ${oneLine(name, 200)}`,
     ...(fileCount > 1 ? [`and ${countOf(fileCount - 1, 'rotated file')}`] : []),

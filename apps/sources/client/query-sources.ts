@@ -31,6 +31,7 @@ import { queryWhole } from './whole/query-whole.ts';
 
 const sizeAdvice =
   'Group at the sources, or if the query does, make fewer groups: give a shorter time window, a filter or a coarser key.';
+/** `AT TIME ZONE`, unless it converts to UTC or follows `TIMESTAMPTZ` or `'UTC'`. */
 const zonelessConversion = /(?<!TIMESTAMPTZ\)? |'UTC'\)? )\bAT TIME ZONE(?! 'UTC')/i;
 const zoneAdvice =
   'Times are in UTC and have no zone, so AT TIME ZONE takes them for local times. To convert one, write time::TIMESTAMPTZ AT TIME ZONE.';

@@ -57,7 +57,8 @@ export async function leaveOutFailing<Value>(
       return true;
     } catch (error) {
       if (!isErrorNamed(error, 'bad-usage')) throw error;
-      if (errors.push(error) > attemptsMax) throw errors[0];
+      errors.push(error);
+      if (errors.length > attemptsMax) throw errors[0];
       return false;
     }
   }

@@ -21,6 +21,7 @@ const opaqueName =
   /\.(?:rtf|pdf|docx?|odt|pptx?|odp|epub|eml|msg|mbox|mht|mhtml|zip|png|jpe?g|gif|tiff?|webp|bmp)$/i;
 const dumpStart =
   /^(?:PRAGMA foreign_keys=OFF;\s+BEGIN TRANSACTION;|-- (?:PostgreSQL database(?: cluster)?|MySQL|MariaDB) dump)/m;
+/** The start of a row's data in an SQL dump: `INSERT INTO … VALUES` or `COPY … FROM stdin;`. */
 const dumpedRow = /^(?:INSERT INTO \S+ ?(?:\([^()\n]*\) )?VALUES|COPY \S+ .*FROM stdin;)/m;
 const wholeBytesMax = 32 * 2 ** 20;
 const readMs = 30_000;
@@ -41,7 +42,8 @@ export async function readShape(input: ReadableFile, headers: readonly Header[])
 
   const { head, bytes, close } = openText(path);
   close();
-  const isProse = proseName.test(file) && !(input.kind === 'log' && /\.txt$/i.test(file));
+  const isLogInTextFile = input.kind === 'log' && /\.txt$/i.test(file);
+  const isProse = proseName.test(file) && !isLogInTextFile;
   const whole =
     isProse && bytes <= wholeBytesMax ? decodeText(readWhole(path, wholeBytesMax))?.text : undefined;
   const text = whole ?? head;

@@ -171,7 +171,7 @@ export function openFolderRecords(
     );
     const isForIndex = (file: string) => skipsIndexed || (isByWords && !hasLogName(file));
     const chosen = files
-      .filter((file) => !(file.isIndexed && isForIndex(file.file)))
+      .filter((file) => !file.isIndexed || !isForIndex(file.file))
       .filter(({ kind, isIndexed }) => !request.skipsLogs || kind !== 'log' || isIndexed)
       .map((file) => ({
         ...file,
@@ -269,7 +269,8 @@ export function openFolderRecords(
       })),
     read(request: ReadRequest, limit: number) {
       const log = listLogs().find(({ file }) => file === request.file);
-      if (log !== undefined && (request.page ?? request.section ?? request.digest) !== undefined) {
+      const namesPassage = (request.page ?? request.section ?? request.digest) !== undefined;
+      if (log !== undefined && namesPassage) {
         throw new Error('a log is read by lines');
       }
       return log && readLines(log, request, limit);

@@ -210,7 +210,8 @@ export function serveFolder(seat: Omit<AgentSeat, 'onDrain'>, knowledge: Knowled
     const withdrawn = changed.filter(isWithdrawn);
     // A file that is gone takes its earlier versions with it.
     const isAnyGone = withdrawn.some((file) => !stamps.has(file));
-    if (isPrivate() && (sent.mayHaveLeft(withdrawn) || (isAnyGone && sent.hasHistory()))) {
+    const mayHaveSentWithdrawn = () => sent.mayHaveLeft(withdrawn) || (isAnyGone && sent.hasHistory());
+    if (isPrivate() && mayHaveSentWithdrawn()) {
       audience.raise();
       sent.reset();
     }

@@ -43,15 +43,13 @@ export function chooseNearest<One extends Match & { readonly cover: number }>(
     const isBesideBulk = 2 * own.filter(isBulk).length >= own.length;
     return weights.cover(part) * lengthFactor * (isBesideBulk ? factors.besideBulk : 1);
   }
-  const rated = matches
-    .map((match) => ({ one: match, rating: rate(match) }))
-    .sort((a, b) => b.rating - a.rating);
+  const rated = matches.map((match) => ({ match, rating: rate(match) })).sort((a, b) => b.rating - a.rating);
 
   // Nobody knows which word matters, so demote matches that share the same words, and each word gets its
   // turn.
-  for (const alike of Map.groupBy(rated, ({ one }) => weights.listShared(one.text).join()).values()) {
+  for (const alike of Map.groupBy(rated, ({ match }) => weights.listShared(match.text).join()).values()) {
     for (const [turn, entry] of alike.entries()) entry.rating *= factors.sameWords ** turn;
   }
   rated.sort((a, b) => b.rating - a.rating);
-  return rated.filter(({ rating }) => rating >= shareOfBestMin * rated[0]!.rating).map(({ one }) => one);
+  return rated.filter(({ rating }) => rating >= shareOfBestMin * rated[0]!.rating).map(({ match }) => match);
 }

@@ -61,8 +61,11 @@ export async function followSources(
 
   const { kept: sound, main } = discardGuesses(found, starts, sources, search);
   const sideLines = sources.window.since === undefined ? [] : listSideLines(found, search);
-  // A second such step reaches only other requests.
-  const kept = sound.filter((fact) => !(sideLines.includes(fact) && sideLines.includes(found[fact.clue!]!)));
+  // A side line that was reached from another side line belongs to a different request.
+  const kept = sound.filter((fact) => {
+    const followsSideLine = sideLines.includes(fact) && sideLines.includes(found[fact.clue!]!);
+    return !followsSideLine;
+  });
   for (const fact of sideLines) main.delete(fact);
   search.finish(found, kept);
   if (failure && kept.length < factsMax.total && !kept.some((fact) => isSameFile(fact, failure))) {

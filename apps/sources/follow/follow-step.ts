@@ -220,7 +220,8 @@ export function createSourceSearch(sources: JobSources, questionText: string) {
         const isCell =
           fact.isRecord && listClues(fact.text.split('\n').at(-1)!, 'row').some(({ text }) => text === link);
         const isGuess = kind !== 'identifier' && !/[./]/.test(link) && !isCell;
-        if (lead.isFreeText && isGuess && !(link.includes(' ') && isShortNote(fact))) return [];
+        const isPhraseInNote = () => link.includes(' ') && isShortNote(fact);
+        if (lead.isFreeText && isGuess && !isPhraseInNote()) return [];
         // A manual has most words somewhere.
         if (isGuess && sources.hasRecords && /^\p{L}+$/u.test(link) && isLongDocument(fact) && count > 2) {
           return [];
@@ -258,7 +259,8 @@ export function createSourceSearch(sources: JobSources, questionText: string) {
         return fresh.length === 0 ? undefined : findInRecords(answer, fresh, question);
       }
       const isValue = (isLog && lead.isValue) || records.some((record) => hasValue(record, lead.text));
-      if (lead.isFreeText && !(isValue && isRow(all[0]!))) return [];
+      const isValueInRow = () => isValue && isRow(all[0]!);
+      if (lead.isFreeText && !isValueInRow()) return [];
       // Large tables and histories have most words somewhere.
       const isLoneWord = lead.kind === 'phrase' && !isValue && !isLog && !lead.text.includes(' ');
       if (isLoneWord && (lead.hits.texts > 2 || isRow(all[0]!))) return [];

@@ -124,6 +124,8 @@ export function selectRecords(
 
   // One request may write many kinds of line, in many logs.
   if (kind === 'identifier') return isCommit(records[0]!.text) && named.length > hitsMax[kind] ? [] : named;
-  if (hits.files > filesMax || (kind === 'phrase' && !isLog && count > hitsMax.phrase)) return [];
-  return records.filter((record) => hasValue(record, text) || (isLog && (isValue || kind !== 'phrase')));
+  const isCommonPhrase = kind === 'phrase' && !isLog && count > hitsMax.phrase;
+  if (hits.files > filesMax || isCommonPhrase) return [];
+  const keepsAll = isLog && (isValue || kind !== 'phrase');
+  return records.filter((record) => hasValue(record, text) || keepsAll);
 }

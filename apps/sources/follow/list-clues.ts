@@ -22,14 +22,18 @@ const passageIdentifiersMax = 4;
 const nameCharsMax = 64;
 const phraseWordsMax = 3;
 
+/** Captures the value in `key=value`, `key="value"`, `key='value'` or `"key": "value"`. */
 const field = /(?:\w=|": ?(?="))(?:"([^"\n]*)"|'([^'\n]*)'|([^\s,;&"']+))/g;
 /** A host, a file, a package or a name in code. */
 const codeName = /(?<![\w.@-])[a-z][\w-]{1,62}(?:\.[a-z][\w-]{1,62}){1,8}(?![\w@-])/gi;
+/** An identifier such as `retryCount` or `retry_count`, unless it is the key of a field. */
 const mixedCase = /(?<![\w.-])[A-Za-z]{0,30}(?:[a-z][A-Z]|[A-Za-z]_[A-Za-z])[A-Za-z_]{1,40}(?![\w=-]|":)/g;
+/** A path of two to eight parts, such as `/etc/nginx/nginx.conf`. */
 const absolutePath = /(?<![\w/:.])(?:\/[\w-]{1,40}(?:\.\w{1,12})?){2,8}/g;
 /** A MAC or IPv6 address. A time has fewer colons, or no letter. */
 const colonAddress =
   /(?<![\w:])(?=[\d:]{0,38}[a-f]|(?:\d\d:){5})[\da-f]{2,4}(?::[\da-f]{0,4}){2,6}:[\da-f]{1,4}(?!\w)/gi;
+/** Captures the file and the line of a stack frame, such as `src/app.ts:12` or `app.py", line 12`. */
 const frame =
   /(?<![\w./\\@-])([\w./\\@-]{1,180}\.(?:[cm]?[jt]sx?|py|go|rs|rb|php|java|kt|scala|cs|c|cc|cpp|exs?))(?::|", line |:line | on line )(\d{1,6})\b/g;
 const libraryPath = /node_modules|(?:site|dist)-packages|\/lib\/python|\/(?:vendor|gems|pkg\/mod)\//;
@@ -103,6 +107,8 @@ function listCompounds(text: string, isLog: boolean): readonly string[] {
 /** A short text's uncommon words, and then its longer phrases without stop words. Each has a word that the question lacks. */
 export function listPhrases(text: string, question: Terms): Clue[] {
   if (text.length > noteCharsMax || isLeaf(text)) return [];
+  // Headings are left out. A token is a word, which may be joined like `api.example/v1`, or any other
+  // character.
   const tokens =
     text.replaceAll(/^#+ .*$/gm, '').match(/[\p{L}\p{M}\d]+(?:[-_./@]+[\p{L}\d]+)*|[^ ]/gu) ?? [];
   const isWord = (token: string) => /^[\p{L}\p{M}]{2,20}$/u.test(token) && weightOf(token.toLowerCase()) > 0;
@@ -135,6 +141,7 @@ export function listFreeText(text: string, origin: 'line' | 'row', question: Ter
  */
 export function focusOn(text: string, link: string | undefined, question: Terms, isTable: boolean): string {
   const lineCount = text.split('\n').filter((line) => /^[^#]/.test(line)).length;
+  // A table is split into rows, and other text into paragraphs and list items.
   const parts = text.split(isTable ? '\n' : /\n\s*\n|\n(?=\s*(?:[-*•|]|\d+[.)]) )/);
   const isMixed = isTable || hasLookAlikes(text, lineCount) || isListOfSentences(parts);
   if (!isMixed && text.length <= noteCharsMax) return text;

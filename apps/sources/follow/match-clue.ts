@@ -24,6 +24,7 @@ const letters = String.raw`(?:(?![${unspaced}])[\p{L}\p{N}\p{M}])+`;
 const token = new RegExp(`([${unspaced}])|${letters}(?:-\\d+)*`, 'gu');
 /** Not a year, a round amount, or a part of a date or a decimal. */
 export const shortNumber = /(?<![\w.,:/$€£-])(?!(?:19|20)\d\d\b|\d+00\b)\d{4,5}(?![\w:/-]|[.,]\d)/g;
+/** Words joined by hyphens or underscores, such as `billing-worker`, outside a path or the key of a field. */
 export const hyphenated = /(?<![\p{L}\d_/.-])\p{L}{2,}(?:[-_]\p{L}{2,})+(?![\p{L}\d_=-])/gu;
 let segmenter: Intl.Segmenter | undefined;
 

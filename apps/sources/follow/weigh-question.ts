@@ -16,6 +16,7 @@ const weighWord = (word: string) => (/^\d{3}$/.test(word) ? 1 : weightOf(word));
 
 /** A word also counts inside a name such as `readTimeout`. */
 function readStems(text: string): ReadonlySet<string> {
+  // `retryCount` becomes `retry Count`.
   const split = text.replaceAll(/(?<=[A-Za-z])(?=[A-Z][a-z])/g, ' ');
   return new Set([...new Set(listWords(`${text} ${split}`))].map((word) => stem(word)));
 }

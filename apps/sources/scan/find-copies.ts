@@ -131,7 +131,7 @@ export function noteUncompared(uncompared: ReadonlyMap<Input, string>): Gap[] {
 }
 
 function namePairs(pairs: ReadonlyMap<Input, Input>, relation: string): string {
-  const names = [...pairs].map(([one, other]) => `${one.file} (${relation} ${other.file})`);
+  const names = [...pairs].map(([copy, other]) => `${copy.file} (${relation} ${other.file})`);
   return listNames(names, copiesNamedMax);
 }
 

@@ -37,11 +37,12 @@ export function isWanted(
   { order: { request }, names }: QueryContext,
 ): boolean {
   const { since = -Infinity, until = Infinity } = request;
-  return facts.some(
-    (own) =>
-      (names.tables.has('lines') || own.requestCount > 0) &&
-      (!hasBound(request) || (own.since !== undefined && own.since <= until && own.until! >= since)),
-  );
+  return facts.some((own) => {
+    const hasWantedRows = names.tables.has('lines') || own.requestCount > 0;
+    const overlapsWindow =
+      !hasBound(request) || (own.since !== undefined && own.since <= until && own.until! >= since);
+    return hasWantedRows && overlapsWindow;
+  });
 }
 
 /** A file that cannot be read to its end has no segment, and is named in the gaps. */

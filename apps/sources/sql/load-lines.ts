@@ -37,7 +37,8 @@ export async function loadLines(context: QueryContext): Promise<boolean> {
       ),
     );
   }
-  if (names.tables.has('requests') ? !hasRequests : inputs.length === 0) return false;
+  const lacksRows = names.tables.has('requests') ? !hasRequests : inputs.length === 0;
+if (lacksRows) return false;
 
   const paths = segments.filter((segment) => isWanted(segment, context)).map(({ path }) => path);
   const { contains } = order.request;
@@ -77,7 +78,8 @@ async function chooseInputs({ order, names, gaps }: QueryContext): Promise<Input
 
   for (const input of order.inputs) {
     const kind = kindOf(input).lines?.kind;
-    if (kind === undefined || (kind === 'text' && (!wantsLines || hasBound(order.request)))) continue;
+    const isUnwantedText = kind === 'text' && (!wantsLines || hasBound(order.request));
+    if (kind === undefined || isUnwantedText) continue;
     if (!lacksConsent(input, order)) chosen.push(input);
     else if (wantsLines || (await hasRequests(input))) gaps.push(noConsent(input));
   }

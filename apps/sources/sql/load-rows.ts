@@ -222,8 +222,9 @@ async function selectTyped(copy: string, columns: readonly Column[], { db }: Que
     const form = exactForms[type] ? `FILTER (regexp_full_match(v${at}, '${exactForms[type]}'))` : '';
     return `count(v${at}) = count(${cast(at, type)}) ${form}`;
   });
-  const [fits = []] =
+  const checkedRows =
     checks.length === 0 ? [] : (await db.runAndReadAll(`SELECT ${checks.join()} ${from}`)).getRows();
+  const [fits = []] = checkedRows;
 
   const typeOf = (at: number) =>
     candidates.find((candidate, index) => candidate.at === at && fits[index])?.type ?? 'VARCHAR';

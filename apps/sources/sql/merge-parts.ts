@@ -84,11 +84,11 @@ function findNumericTexts(table: string, parts: readonly Rows[], { ordered }: Sq
 
 function findMasked(parts: readonly Rows[], { comparesColumn, filtersColumn }: SqlNames): Gap[] {
   const masked = parts.flatMap(({ columns, rows }) =>
-    columns.filter(
-      ({ name }, at) =>
-        (comparesColumn(name) && rows.some((row) => hasMask(row[at]))) ||
-        (filtersColumn(name) && rows.some((row) => isOnlyMask(row[at]))),
-    ),
+    columns.filter(({ name }, at) => {
+      const comparesMask = comparesColumn(name) && rows.some((row) => hasMask(row[at]));
+      const filtersMask = () => filtersColumn(name) && rows.some((row) => isOnlyMask(row[at]));
+      return comparesMask || filtersMask();
+    }),
   );
   return describeMaskedComparison(masked.map(({ name }) => name));
 }

@@ -2,6 +2,7 @@
 import { type Gap, quoteName } from '../../../protocol/sources/index.ts';
 import type { Row } from '../source.ts';
 
+/** A decimal number, such as `-12`, `.5` or `1.5e3`. */
 const numberForm = /^[-+]?(?:\d+(?:\.\d*)?|\.\d+)(?:e[-+]?\d+)?$/i;
 /** How programs print a missing number. */
 const missingForm = /^(?:|-|n\/?a|null|nan)$/i;

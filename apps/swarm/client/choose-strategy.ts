@@ -68,10 +68,10 @@ export function chooseStrategy(situation: Situation): { assignment: Assignment; 
           isFree(attempt, 'repair'),
       ),
   };
-  const possible = strategies.filter(
-    (strategy) =>
-      strategy === 'rewrite' || sources[strategy] !== undefined || (strategy === 'refine' && !isPlateau),
-  );
+  const possible = strategies.filter((strategy) => {
+    const mayRefine = strategy === 'refine' && !isPlateau;
+    return strategy === 'rewrite' || sources[strategy] !== undefined || mayRefine;
+  });
   const options = possible.length > 0 ? possible : strategies;
   const countOf = (strategy: Strategy) =>
     running.filter((assignment) => assignment.strategy === strategy).length;

@@ -63,13 +63,15 @@ export function compareRuns(view: SwarmView, first: Scores, second: Scores): Com
   const look = looks.find((candidate) => candidate.runs === runs);
   if (look === undefined) return undefined;
   const kept = runs - look.trimmed;
-  const [a, b] = [first, second].map((scores) => {
+  const summarize = (scores: typeof first) => {
     const sorted = scores.toSorted((first, other) => view.gain(other, first));
     const winsorized = sorted.map((_, at) => sorted[Math.min(at, kept - 1)]!);
     return { mean: meanOf(sorted.slice(0, kept)), variance: sumSquares(winsorized) / (kept - 1) };
-  });
-  const noise = Math.sqrt(a!.variance + b!.variance);
-  const gained = view.gain(b!.mean, a!.mean);
+  };
+  const a = summarize(first);
+  const b = summarize(second);
+  const noise = Math.sqrt(a.variance + b.variance);
+  const gained = view.gain(b.mean, a.mean);
   // A score with few possible values often repeats three times by chance.
   const isClear = gained > (look.bound * noise) / Math.sqrt(kept) && (noise > 0 || runs > 3);
   if (!isClear && shareOfWins(view, first, second) > look.winsMin) return undefined;

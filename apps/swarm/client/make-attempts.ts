@@ -103,9 +103,9 @@ export async function makeAttempts(port: WorkerPort, init: WorkerInit): Promise<
   function listPool(): Attempt[] {
     const pool: Attempt[] = [];
     for (const attempt of exact ? view.byClaim : view.records) {
-      if (attempt.score !== pool.at(-1)?.score && isCredible(attempt) && pool.push(attempt) === poolSize) {
-        break;
-      }
+      if (attempt.score === pool.at(-1)?.score || !isCredible(attempt)) continue;
+      pool.push(attempt);
+      if (pool.length === poolSize) break;
     }
     return pool;
   }
@@ -238,7 +238,8 @@ export async function makeAttempts(port: WorkerPort, init: WorkerInit): Promise<
       const isUndecided = own.status === 'hypothesis' && view.beats(own.claimed, best.score);
       if (view.lineage([best]).has(own) || (isUndecided && !isLast)) continue;
       gains.delete(own);
-      if (isRejected(own) || (!exact && !standsOut(own)) || view.lineage([own]).has(best)) continue;
+      const isUnremarkable = () => !exact && !standsOut(own);
+      if (isRejected(own) || isUnremarkable() || view.lineage([own]).has(best)) continue;
       const merged = await (async () => problem.merge?.(best.candidate, own.candidate))().catch(
         (error: unknown) => ({ failure: toText(error) }),
       );

@@ -87,7 +87,8 @@ export function retest(
     const smallRunsMin = claimedShare < clearShare ? 1 : 3;
     const runsMin = isLarge ? accusingRuns : smallRunsMin;
     for (const own: number[] = []; ;) {
-      const runs = own.push(await measure());
+      own.push(await measure());
+      const runs = own.length;
       kept.add(attempt, own.at(-1)!);
       if (view.terms.exact) return { comparison: compareRuns(view, reference.slice(-1), own)!, reference };
       const hoped = own.toSorted((a, b) => view.gain(b, a))[(runs - 1) >> 1]!;

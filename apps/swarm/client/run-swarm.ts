@@ -110,7 +110,9 @@ async function chooseWinner(
     return outcome === 'confirmed';
   }
   const listDropped = (best: Attempt) =>
-    [...failed].filter(([one]) => beats(one, best)).map(([{ id, idea }, why]) => ({ id, idea, ...why }));
+    [...failed]
+      .filter(([attempt]) => beats(attempt, best))
+      .map(([{ id, idea }, why]) => ({ id, idea, ...why }));
 
   const records = view.records.filter(
     (record) => isTrusted(record, agent.node) || record.author === agent.did,

@@ -104,6 +104,7 @@ export function listMetrics(stdout: string): string[] {
   const names = linesOf(stdout)
     .slice(-30)
     .flatMap((line) => {
+      // Captures each name that has a number, as in `loss=0.3`, `"loss": 0.3` or `loss=tensor(0.3)`.
       const named = line.matchAll(/([a-z_][\w./-]{0,60})["']?\s*[:=]\s*(?:[\w.]+\()?[-+.]?\d/gi);
       return [...(readFields(line)?.keys() ?? named.map((match) => match[1]!))];
     });

@@ -32,8 +32,10 @@ export const repositoryTermsSchema = z.object({
 });
 export type RepositoryTerms = z.infer<typeof repositoryTermsSchema>;
 
-export const problemOf = ({ metric, edit, mounts }: RepositoryTerms) =>
-  repositoryProblems[(metric ?? edit ?? mounts) === undefined ? 0 : 1];
+export const problemOf = ({ metric, edit, mounts }: RepositoryTerms) => {
+  const hasUsualTerms = (metric ?? edit ?? mounts) === undefined;
+  return repositoryProblems[hasUsualTerms ? 0 : 1];
+};
 
 export function mayChange(
   path: string,
@@ -86,6 +88,7 @@ export async function listScorerFiles(
  * a benchmark also imports the code that it measures.
  */
 function findEvaluator(code: string, folder: string, files: readonly string[]) {
+  // Captures `owner` and `program.py` in `owner.evaluate("program.py`. The owner is optional.
   const [, owner, program] = /(?:([\w.]{1,100})\.)?\bevaluate\(\\?["']([^"'\\]+\.py)/.exec(code) ?? [];
   const module = owner ?? /\bfrom ([\w.]+) import [\w, ]*\bevaluate\b/.exec(code)?.[1];
   if (program === undefined || module === undefined) return undefined;

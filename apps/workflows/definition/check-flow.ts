@@ -72,8 +72,10 @@ export function checkFlow(written: unknown, init: CheckFlowInit = {}): Flow {
     return true;
   };
   return collect((tell) => {
-    if ((own === undefined) === (rest.loop === undefined)) tell([], 'needs either "steps:" or "loop:"');
-    const read = Object.entries(said).flatMap(([name, one]) => readStep(name, one, at(tell, name)));
+    const hasSteps = own !== undefined;
+    const hasLoop = rest.loop !== undefined;
+    if (hasSteps === hasLoop) tell([], 'needs either "steps:" or "loop:"');
+    const read = Object.entries(said).flatMap(([name, written]) => readStep(name, written, at(tell, name)));
     const others = rest.loop === undefined ? read : [];
     for (const step of read) {
       if (values.has(step.name)) at(tell, step.name)([], 'is also the name of a value: rename one of them');
@@ -197,10 +199,9 @@ function checkSense(step: FlowStep, steps: readonly FlowStep[], tell: ReportMist
       );
     }
   }
-  if (
-    step.kind === 'chat' &&
-    (step.speaker === 'model' || step.speaker === 'moderator') !== (step.by !== undefined)
-  ) {
+  const needsChooser = step.kind === 'chat' && (step.speaker === 'model' || step.speaker === 'moderator');
+  const namesChooser = step.kind === 'chat' && step.by !== undefined;
+  if (needsChooser !== namesChooser) {
     tell(
       ['speaker'],
       'the speaker modes "model" and "moderator" need "by", the agent that chooses the speakers; other modes must not have it',
@@ -226,7 +227,9 @@ function checkSense(step: FlowStep, steps: readonly FlowStep[], tell: ReportMist
   const count =
     (step.who?.reduce((sum, member) => sum + member.count, 0) ?? 1) *
     (typeof step.each === 'string' ? Infinity : (step.each?.length ?? 1));
-  if ((step.merge === 'synthesis') !== (step.by !== undefined)) {
+  const isSynthesis = step.merge === 'synthesis';
+  const namesCombiner = step.by !== undefined;
+  if (isSynthesis !== namesCombiner) {
     tell(['by'], 'names the agent that combines the answers, and needs "merge: synthesis"');
   }
   if (step.merge !== undefined && step.each === undefined && count < 2) {
@@ -289,9 +292,10 @@ function putInOrder(
     const before = new Set<string>();
     earlier.set(name, before);
     const named = step.kind === 'review' ? [step.review, ...step.after] : step.after;
-    const used = listUsedNames(step).flatMap(([field, one]) =>
-      byName.has(one) && !(field === 'undo' && one === name) ? [one] : [],
-    );
+    const used = listUsedNames(step).flatMap(([field, usedName]) => {
+      const isOwnUndo = field === 'undo' && usedName === name;
+      return byName.has(usedName) && !isOwnUndo ? [usedName] : [];
+    });
     for (const other of [...new Set([...named, ...used])].flatMap(
       (earlierName) => byName.get(earlierName) ?? [],
     )) {

@@ -51,14 +51,18 @@ export function lookUpPath(path: string, scope: FlowScope): unknown {
  * Normalises an answer for comparison: lower case, without the punctuation and Markdown that models put around a word.
  */
 export function plainAnswer(value: unknown): string {
-  return outputText(value)
-    .normalize()
-    .replaceAll('\u00a0', ' ')
-    .toLowerCase()
-    .replace(/^[\s*"'`]+|(?<![\s*"'`.!])[\s*"'`.!]+$/g, '');
+  return (
+    outputText(value)
+      .normalize()
+      .replaceAll('\u00a0', ' ')
+      .toLowerCase()
+      // Removes spaces, quotation marks and asterisks from both ends, and `.` and `!` from the end.
+      .replace(/^[\s*"'`]+|(?<![\s*"'`.!])[\s*"'`.!]+$/g, '')
+  );
 }
 
 export function readCondition(said: string) {
+  // A condition is a path, a test and a value, as in `review.verdict is not good` or `{{score}} >= 3`.
   const [, path, test = '', wanted = ''] =
     /^(?:\{\{)?([\p{L}\p{N}_.-]+)(?:\}\})? +(is not|is|contains|lacks|[<>]=?) +(.+)$/u.exec(
       said.replaceAll('\u00a0', ' '),
@@ -72,8 +76,10 @@ export function conditionHolds(said: string, scope: FlowScope): boolean {
   const value = lookUpPath(path, scope);
   const left = plainAnswer(value);
   const right = plainAnswer(fillIn(wanted, scope));
-  if (test === 'is' || test === 'is not') return (left === right) === (test === 'is');
-  if (test === 'contains' || test === 'lacks') return left.includes(right) === (test === 'contains');
+  if (test === 'is') return left === right;
+  if (test === 'is not') return left !== right;
+  if (test === 'contains') return left.includes(right);
+  if (test === 'lacks') return !left.includes(right);
   if (value === null) return false;
   const areIntegers = [left, right].every((side) => /^-?\d{1,100}$/.test(side));
   const difference = areIntegers
@@ -85,5 +91,7 @@ export function conditionHolds(said: string, scope: FlowScope): boolean {
       `"${said}" compares numbers, not "${left.slice(0, 80)}" and "${right.slice(0, 80)}".`,
     );
   }
-  return difference === 0 ? test.endsWith('=') : difference > 0 === test.startsWith('>');
+  if (difference === 0) return test.endsWith('=');
+  const isGreater = difference > 0;
+  return test.startsWith('>') ? isGreater : !isGreater;
 }

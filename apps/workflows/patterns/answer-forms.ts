@@ -6,6 +6,7 @@ import { outputText, plainAnswer } from '../definition/placeholders.ts';
 
 /** Strips the Markdown that models put before and around a leading word. */
 export function bareStart(output: unknown): string {
+  // `1. **Yes**` becomes `Yes`.
   return outputText(output)
     .replace(/^[\s*#>`"'-]*(?:\d+\.\s+\**)?([^\n*`]*)[*`]*/, '$1')
     .trim();

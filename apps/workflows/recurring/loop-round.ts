@@ -77,14 +77,14 @@ export async function runLoopRound(
         }).catch(reasonOfStep),
       ),
     );
-    for (const [looker, one] of seen.entries()) {
-      if (typeof one !== 'string') {
-        await compare(looker, one.value);
+    for (const [looker, sighting] of seen.entries()) {
+      if (typeof sighting !== 'string') {
+        await compare(looker, sighting.value);
       } else if (!run.cancelled.aborted) {
         noteNews(
           standing,
           'could not look',
-          oneLine(one, 300),
+          oneLine(sighting, 300),
           standing.today.counts['could not look'] === undefined,
         );
       }
@@ -246,8 +246,8 @@ function listPoor({ record }: FlowStanding, action: string): readonly string[] {
 
 function learn(standing: FlowStanding, gap: LoopGap, hasHelped: boolean): void {
   for (const key of new Set([gap.action, ...gap.unchecked!.by.map((did) => `${gap.action} ${did}`)])) {
-    const [, good = 0, all = 0] = standing.record.find(([one]) => one === key) ?? [];
-    standing.record = standing.record.filter(([one]) => one !== key).slice(1 - recordsMax);
+    const [, good = 0, all = 0] = standing.record.find(([recordKey]) => recordKey === key) ?? [];
+    standing.record = standing.record.filter(([recordKey]) => recordKey !== key).slice(1 - recordsMax);
     standing.record.push([key, good * fading + Number(hasHelped), all * fading + 1]);
   }
   gap.unchecked = undefined;

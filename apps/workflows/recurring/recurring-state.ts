@@ -103,7 +103,9 @@ export function closeDay(standing: FlowStanding, next: string): void {
 function publish(standing: FlowStanding, text: string, isUrgent: boolean): void {
   standing.news = [...standing.news, text].slice(-keptMax.news);
   standing.newsCount += 1;
-  if (isUrgent && standing.untold.push(text) > keptMax.untold) {
+  if (!isUrgent) return;
+  standing.untold.push(text);
+  if (standing.untold.length > keptMax.untold) {
     standing.untold.splice(0, 2, 'Earlier news could not be delivered.');
   }
 }

@@ -18,7 +18,8 @@ export function writeNewProject(names: readonly string[], language: Language): v
   const { root, dependencies, devDependencies } = readPackageInfo();
   const example = (name: string) => readFileSync(join(root, 'examples/agents', name), 'utf8');
   const json = (value: object) => `${JSON.stringify(value, null, 2)}\n`;
-  const [clientName, client] = language === 'python' ? buildWheel() : readClientTarball();
+  const clientArchive = language === 'python' ? buildWheel() : readClientTarball();
+  const [clientName, client] = clientArchive;
   const vendored = `vendor/${clientName}`;
   const files =
     language === 'python'
@@ -77,8 +78,9 @@ export function writeNewProject(names: readonly string[], language: Language): v
 
 /** One command on each line, because Windows PowerShell has no `&&`. */
 export function listPythonSteps(platform: NodeJS.Platform): string[] {
-  const [python, programs] =
-    platform === 'win32' ? ['python', '.venv\\Scripts\\'] : ['python3', '.venv/bin/'];
+  const isWindows = platform === 'win32';
+  const python = isWindows ? 'python' : 'python3';
+  const programs = isWindows ? '.venv\\Scripts\\' : '.venv/bin/';
   return [`  ${python} -m venv .venv`, `  ${programs}pip install -r requirements.txt`, `  ${programs}pytest`];
 }
 

@@ -271,7 +271,8 @@ export function createSelf(definition: AgentDefinition, agent: Agent, init: Self
     },
     ...llmMethods,
     async sleep(ms) {
-      if (!(ms >= 0)) fail('`sleep` takes milliseconds.');
+      const isDuration = ms >= 0;
+      if (!isDuration) fail('`sleep` takes milliseconds.');
       const { journal, step } = readScope(scope) ?? {};
       if (journal) return sleepDurably(journal, step, ms, ownSignal());
       return waitIn(readScope(scope), 'time', () => sleep(ms, ownSignal()));

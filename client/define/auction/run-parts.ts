@@ -266,8 +266,8 @@ async function findDescribed(caller: Caller, parts: readonly (Part | DescribedPa
   const found = new Map<string, DescribedSkill>();
 
   for (const text of new Set(parts.flatMap((part) => (isTyped(part) ? [] : expand(part).description)))) {
-    const one = await findDescribedSkill(caller, text, isChecked, parts.includes(text));
-    found.set(text, { ...one, skill: defined.get(one.skill.name) ?? one.skill });
+    const described = await findDescribedSkill(caller, text, isChecked, parts.includes(text));
+    found.set(text, { ...described, skill: defined.get(described.skill.name) ?? described.skill });
   }
   return found;
 }

@@ -32,7 +32,7 @@ export async function toContent(
   error?: CallError,
 ): Promise<TeamContent> {
   const encoded = await encodeValue(what, value);
-  const [[path, type] = []] = encoded.types?.filter(([, one]) => readsText || one !== 'date') ?? [];
+  const [[path, type] = []] = encoded.types?.filter(([, typeName]) => readsText || typeName !== 'date') ?? [];
   if (path !== undefined && !readsText) {
     const text = `${what} is invalid: ${path.join('.')}: only a call to an agent with typed skills can carry the type ${type}.`;
     throw new AmpError('AMP-1005', text, { path: path.join('.') });
@@ -47,7 +47,8 @@ export async function toContent(
     plain !== null &&
     !Array.isArray(plain) &&
     !Object.hasOwn(Object(plain), callMark);
-  if (!readsText || (isPlain && checkJson({ plain }).ok && encoded.charCount < inlineBytesMax)) return plain;
+  const fitsInline = () => isPlain && checkJson({ plain }).ok && encoded.charCount < inlineBytesMax;
+  if (!readsText || fitsInline()) return plain;
   return {
     [callMark]: JSON.stringify({ ...(await packValue(encoded, agent.calls.blobs, inlineBytesMax)), error }),
   };

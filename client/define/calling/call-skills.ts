@@ -195,7 +195,9 @@ function checkCall(skill: SkillInit | string, init: CallInit | undefined, extras
   }
 
   if (typeof skill === 'string') {
-    if ((init?.key ?? init?.delayMs ?? init?.idempotencyKey ?? extras.isSubmitted) !== undefined) {
+    const hasKeyedOptions =
+      (init?.key ?? init?.delayMs ?? init?.idempotencyKey ?? extras.isSubmitted) !== undefined;
+    if (hasKeyedOptions) {
       fail('A call with `key` takes a skill from defineSkill.');
     }
     return;
@@ -204,9 +206,11 @@ function checkCall(skill: SkillInit | string, init: CallInit | undefined, extras
   if (!extras.isUntyped && !('handle' in fieldsOf(skill))) {
     fail('`call` takes a skill from defineSkill, or a description.');
   }
-  if (!extras.isSubmitted && (skill.stream ?? false) !== (extras.onItem !== undefined)) {
+  const isStream = skill.stream ?? false;
+  const wantsStream = extras.onItem !== undefined;
+  if (!extras.isSubmitted && isStream !== wantsStream) {
     fail(
-      `The skill ${skill.name} ${skill.stream ? 'is a stream, so use `self.stream`' : 'is no stream, so use `self.call`'}.`,
+      `The skill ${skill.name} ${isStream ? 'is a stream, so use `self.stream`' : 'is no stream, so use `self.call`'}.`,
     );
   }
 }

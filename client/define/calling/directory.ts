@@ -192,10 +192,11 @@ export function openDirectory(agent: Agent, signal: AbortSignal) {
       };
       const similar = await search(description);
       const best = similar.length > 0 ? similar : await search(describeTags(name));
-      const [all] =
+      const discovered =
         best.length < wholeRecordsMax
           ? []
           : await discoverAll(agent, [description], { similarityMin: 0, filter: filter.filter });
+      const [all] = discovered;
       const hits = preferDefined([
         ...best,
         ...(all?.hits ?? []).filter((hit) => !best.some((foundAgent) => foundAgent.agent === hit.agent)),

@@ -31,7 +31,9 @@ export async function mapSkill(
     fail('`map` takes a skill from defineSkill, and then a list.');
   }
   if (skill.stream) fail(`The skill ${skill.name} is a stream, so \`map\` cannot call it.`);
-  if ((skill.state === undefined) !== (key === undefined)) {
+  const hasState = skill.state !== undefined;
+  const hasKey = key !== undefined;
+  if (hasState !== hasKey) {
     fail(
       `\`map\` takes \`key\` if and only if the skill has a state, and ${skill.name} has ${skill.state ? 'one' : 'none'}.`,
     );

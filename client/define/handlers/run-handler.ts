@@ -109,7 +109,7 @@ export async function runReply<Value>(
   function onCost(wait: unknown, isOpen: boolean): boolean {
     if (isOpen) costs.add(wait);
     else costs.delete(wait);
-    // All replies for one account get its reports, so one that has asked nobody did not cause them.
+    // Every reply for an account gets its cost reports. A handler that has asked no other agent did not cause them.
     if (isOpen && life?.hasAskedOthers) life.hasHadCost = true;
 
     if (isOpen && unwanted.aborted) cancel();

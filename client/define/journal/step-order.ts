@@ -145,7 +145,8 @@ export class StepOrder {
       return true;
     }
 
-    if (this.#blocked.length > 0 && (this.unreached.size === 0 || (this.#hasStalled && next === Infinity))) {
+    const isStuck = this.#hasStalled && next === Infinity;
+    if (this.#blocked.length > 0 && (this.unreached.size === 0 || isStuck)) {
       for (const release of this.#blocked.splice(0)) release();
       return true;
     }

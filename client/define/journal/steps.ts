@@ -168,9 +168,10 @@ export async function describeRequest(
   }
 
   const bytes = new Uint8Array(await request.clone().arrayBuffer());
-  const [json] = type.includes('json')
+  const parsings = type.includes('json')
     ? await Promise.allSettled([request.clone().text().then(parseFrame)])
     : [];
+  const [json] = parsings;
   return {
     input: [method, url, bytes],
     canonicalInput: json?.status === 'fulfilled' ? [method, url, json.value] : undefined,

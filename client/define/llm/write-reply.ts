@@ -39,7 +39,8 @@ const writeResponse: WriteReply = ({ id, model, text, calls, tokens, isCutOff })
 
   function add(fields: object, empty: object, steps: readonly object[]): void {
     const item = { ...fields, id: `${id}-${output.length}`, status: 'completed' };
-    const place = { output_index: output.push(item) - 1 };
+    const place = { output_index: output.length };
+    output.push(item);
     events.push(
       { type: 'response.output_item.added', ...place, item: { ...item, ...empty } },
       ...steps.map((step) => ({ ...step, ...place, item_id: item.id, content_index: 0 })),
@@ -75,7 +76,8 @@ const writeMessage: WriteReply = ({ id, model, text, calls, tokens, isCutOff }) 
   const events: object[] = [];
 
   function add(block: object, empty: object, delta: object): void {
-    const index = content.push(block) - 1;
+    const index = content.length;
+    content.push(block);
     events.push(
       { type: 'content_block_start', index, content_block: { ...block, ...empty } },
       { type: 'content_block_delta', index, delta },

@@ -69,7 +69,8 @@ export async function openListener({ onEvent, onQuestion }: RequestOptions, init
     return reply === undefined || (note.report && runs) ? { state: 'open' } : reply;
   };
 
-  const [own] = lastingId === undefined ? [] : await agent.listAgents([agent.did]);
+  const ownEntries = lastingId === undefined ? [] : await agent.listAgents([agent.did]);
+  const [own] = ownEntries;
   const listener = {
     id: toListenerId(lastingId ?? makeId()),
     did: (own?.identity ?? agent.did) as Did,

@@ -232,7 +232,10 @@ export function createSkillRunner(
       if (keyed?.onItem !== undefined) await keyed.onItem(item);
       if (emit !== undefined) {
         await emit(item);
-      } else if (items.push(item) > collectedMax) {
+        continue;
+      }
+      items.push(item);
+      if (items.length > collectedMax) {
         throw new Error(`it yields more than ${collectedMax} items, which needs a streaming call`);
       }
     }
@@ -348,8 +351,8 @@ export function createSkillRunner(
     } finally {
       // What a suspended handler still does stays bound to its journal, which lets no step begin.
       // The same holds for the other branches of a handler whose steps are about to be undone.
-      const isOver =
-        !isSuspended && !keyed?.journal.init.isReplayOnly && !(hasFailed && keyed?.journal.undoables.size);
+      const hasStepsToUndo = hasFailed && keyed?.journal.undoables.size;
+      const isOver = !isSuspended && !keyed?.journal.init.isReplayOnly && !hasStepsToUndo;
       const leavesBranch = isOver && endScope(scope, hasFailed);
       if (isSuspended) span?.set({ 'ampmesh.suspended': true });
       span?.end();

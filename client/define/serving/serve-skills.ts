@@ -104,9 +104,9 @@ export function serveSkills(
   async function chooseByContent(content: unknown): Promise<SkillRunner> {
     if (skills.length === 1) return skills[0]!;
     const fitting: SkillRunner[] = [];
-    for (const runner of skills.filter(
-      ({ skill }) => (skill.input === undefined) === (typeof content === 'string'),
-    )) {
+    const isText = typeof content === 'string';
+    const takesText = ({ skill }: SkillRunner) => skill.input === undefined;
+    for (const runner of skills.filter((candidate) => takesText(candidate) === isText)) {
       await parse('', runner.skill.input, content).then(
         () => fitting.push(runner),
         () => undefined,

@@ -40,10 +40,10 @@ export function serveSkillTools(agent: Agent, skills: readonly SkillRunner[]) {
         }));
     }
     try {
-      const one = usable.find(({ skill }) => skill.name === call.name);
-      if (one === undefined) throw new Error(`There is no tool "${call.name}" for you.`);
-      const value = one.skill.input === undefined ? (call.input.text ?? call.input) : call.input;
-      const output = await one.run({
+      const called = usable.find(({ skill }) => skill.name === call.name);
+      if (called === undefined) throw new Error(`There is no tool "${call.name}" for you.`);
+      const value = called.skill.input === undefined ? (call.input.text ?? call.input) : call.input;
+      const output = await called.run({
         ...request,
         value,
         credential,
@@ -54,8 +54,8 @@ export function serveSkillTools(agent: Agent, skills: readonly SkillRunner[]) {
       const text = showOutput(output);
       return {
         content: [{ type: 'text', text }],
-        ...(one.skill.output && {
-          structuredContent: JSON.parse(one.skill.stream ? `{"items":${text}}` : text),
+        ...(called.skill.output && {
+          structuredContent: JSON.parse(called.skill.stream ? `{"items":${text}}` : text),
         }),
       };
     } catch (error) {

@@ -58,7 +58,8 @@ export function defineSource(init: SourceInit): SkillHandler {
     changes: aFunction.optional(),
   });
   const hasData = (init.tables ?? init.log) !== undefined;
-  if ((init.lookup ?? init.match ?? init.changes) === undefined && !hasData) {
+  const hasNoFinder = (init.lookup ?? init.match ?? init.changes) === undefined;
+  if (hasNoFinder && !hasData) {
     fail(`The source ${init.name} needs \`tables\`, \`log\`, \`lookup\`, \`match\` or \`changes\`.`);
   }
 

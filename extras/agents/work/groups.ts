@@ -159,7 +159,7 @@ function moneyFindings({ columns }: Table): Finding[] {
       const name = kind.cells[row]!.trim();
       if (name !== '' && !Number.isNaN(value)) totals.set(name, (totals.get(name) ?? 0) + value);
     });
-    const ranked = [...totals].sort(([, one], [, two]) => two - one);
+    const ranked = [...totals].sort(([, first], [, second]) => second - first);
     if (ranked.length < 2 || ranked.some(([, value]) => value < 0)) return [];
     const told = ranked
       .slice(0, 3)

@@ -193,7 +193,8 @@ function readVectors(text: string, count: number): Float32Array[] {
 export function scaleToUnit(vector: Float32Array): Float32Array {
   let squares = 0;
   for (const value of vector) squares += value * value;
-  if (!(squares > 0) || !Number.isFinite(squares)) {
+  const hasLength = squares > 0;
+  if (!hasLength || !Number.isFinite(squares)) {
     throw new AnswerError('a vector that is all zeros or not finite', false);
   }
   const scale = 1 / Math.sqrt(squares);

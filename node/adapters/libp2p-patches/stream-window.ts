@@ -13,6 +13,7 @@ export function widenWindow(stream: Stream & Partial<Windowed>, bytes: number): 
   if (stream.sendWindowUpdate === undefined || stream.status !== 'open') return;
   // A paused stream buffers a whole window, and libp2p resets a stream whose buffer overflows.
   stream.maxReadBufferLength = Math.max(stream.maxReadBufferLength, bytes);
-  stream.recvWindow = stream.maxStreamWindowSize = bytes;
+  stream.maxStreamWindowSize = bytes;
+  stream.recvWindow = bytes;
   stream.sendWindowUpdate();
 }

@@ -112,7 +112,8 @@ export class InstanceTable {
 
     const issuer = digestIssuer(instance.issuer);
     const hasEnded = !issuers.includes(issuer);
-    if (hasEnded && !(mayHaveEnded && grant.issuers.includes(issuer))) return false;
+    const isExcused = () => mayHaveEnded && grant.issuers.includes(issuer);
+    if (hasEnded && !isExcused()) return false;
 
     const identity = deriveIdentity(grant, instance.name);
     const isNews = this.identityOf(agent) !== identity;

@@ -60,6 +60,7 @@ export function blankTexts<Facts extends Placed>(facts: Facts, placeholder: stri
 }
 
 function sharesItem(a: ReadonlySet<unknown>, b: ReadonlySet<unknown>): boolean {
-  const [smaller, larger] = a.size < b.size ? [a, b] : [b, a];
+  const smaller = a.size < b.size ? a : b;
+  const larger = a.size < b.size ? b : a;
   return [...smaller].some((item) => larger.has(item));
 }

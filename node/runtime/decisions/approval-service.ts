@@ -136,11 +136,15 @@ export function createApprovalService(
   function keep(asked: PendingApproval): void {
     const tokenName = tokenOf(asked.from);
     const audience = local.get(asked.from)?.link?.access?.part?.audience;
-    const one = { ...(tokenName !== undefined && { tokenName }), ...(audience && { audience }), ...asked };
-    waiting.set(one.id, one);
-    core.turn.persist(approvalBucket, one.id, JSON.stringify(one));
+    const approval = {
+      ...(tokenName !== undefined && { tokenName }),
+      ...(audience && { audience }),
+      ...asked,
+    };
+    waiting.set(approval.id, approval);
+    core.turn.persist(approvalBucket, approval.id, JSON.stringify(approval));
     if (waiting.size <= approvalsMax) return;
-    const oldest = [...waiting.values()].find((other) => other.answer !== undefined) ?? one;
+    const oldest = [...waiting.values()].find((other) => other.answer !== undefined) ?? approval;
     waiting.delete(oldest.id);
     core.turn.persist(approvalBucket, oldest.id, null);
   }
@@ -158,7 +162,8 @@ export function createApprovalService(
 
   function admit(agent: Did, envelope: Envelope): Checked<undefined> {
     const isQuestion = envelope.type === 'escalate' && envelope.to === undefined;
-    if (waiting.has(envelope.id) || !(isQuestion || gateOf(envelope) !== undefined)) return accept(undefined);
+    const needsDecision = () => isQuestion || gateOf(envelope) !== undefined;
+    if (waiting.has(envelope.id) || !needsDecision()) return accept(undefined);
     return findCapacity(agent);
   }
 
@@ -184,16 +189,22 @@ export function createApprovalService(
   }
 
   function withdraw({ from, task, reason, ext }: EnvelopeOf<'cancel'>): void {
-    const one = waiting.get(task);
-    if (one?.from !== from || one.answer !== undefined) return;
+    const approval = waiting.get(task);
+    if (approval?.from !== from || approval.answer !== undefined) return;
     const at = core.clock.nowMs();
     const reported = reportedSchema.safeParse(ext?.[answeredMark]).data;
     // A held message or a decision can only be answered at this node.
-    if (reported === undefined || (one.held ?? one.heldVote ?? one.decisionHash) !== undefined) {
-      return keep({ ...one, answer: withdrawalAt(at, reason) });
+    if (
+      reported === undefined ||
+      (approval.held ?? approval.heldVote ?? approval.decisionHash) !== undefined
+    ) {
+      return keep({ ...approval, answer: withdrawalAt(at, reason) });
     }
     const { verdict, by } = reported;
-    keep({ ...one, answer: { verdict, ...(by && { by }), ...(reason && { reason }), at, isReported: true } });
+    keep({
+      ...approval,
+      answer: { verdict, ...(by && { by }), ...(reason && { reason }), at, isReported: true },
+    });
   }
 
   function hold(agent: LocalAgent, { envelope, text }: SealedEnvelope): boolean {
@@ -290,28 +301,28 @@ export function createApprovalService(
     given: Parameters<ApprovalService['answer']>[1],
     who: Identity = { agent: core.self, signer: core.self, node: core.self, groups: [] },
   ): Checked<PendingApproval> {
-    const one = waiting.get(id);
-    if (one === undefined) return refuse('AMP-1859', `No approval request has the id ${id}.`, 'id');
-    if (one.answer?.isWithdrawn) return refuse('AMP-1859', `${id} was ${one.answer.reason}.`, 'id');
-    if (one.answer !== undefined) {
-      return refuse('AMP-1859', `${id} was answered already. ${summariseAnswer(one.answer)}.`, 'id');
+    const pending = waiting.get(id);
+    if (pending === undefined) return refuse('AMP-1859', `No approval request has the id ${id}.`, 'id');
+    if (pending.answer?.isWithdrawn) return refuse('AMP-1859', `${id} was ${pending.answer.reason}.`, 'id');
+    if (pending.answer !== undefined) {
+      return refuse('AMP-1859', `${id} was answered already. ${summariseAnswer(pending.answer)}.`, 'id');
     }
-    const admitted = admitApprover({ ...who, machine: core.nameOfNode(core.self) }, one.opinions);
+    const admitted = admitApprover({ ...who, machine: core.nameOfNode(core.self) }, pending.opinions);
     if (!admitted.ok) return admitted;
 
     const approver = admitted.value;
     const { verdict, option, reason } = given;
-    if (option !== undefined && !one.options.includes(option)) {
-      return refuse('AMP-1855', `The options are ${one.options.join(', ')}.`, 'option');
+    if (option !== undefined && !pending.options.includes(option)) {
+      return refuse('AMP-1855', `The options are ${pending.options.join(', ')}.`, 'option');
     }
-    if (one.decisionHash !== undefined && verdict === 'approve' && option === undefined) {
-      return refuse('AMP-1855', `Choose one of ${one.options.join(', ')}.`, 'option');
+    if (pending.decisionHash !== undefined && verdict === 'approve' && option === undefined) {
+      return refuse('AMP-1855', `Choose one of ${pending.options.join(', ')}.`, 'option');
     }
     const operator = findOperator();
     const at = core.clock.nowMs();
-    const approval = option === undefined ? undefined : signApproval(one, operator, { option, reason, at });
+    const approval = option === undefined ? undefined : signApproval(pending, operator, { option, reason, at });
     const answered: PendingApproval = {
-      ...one,
+      ...pending,
       answer: { ...given, approver, at, ...(approval === undefined ? {} : { approval }) },
     };
     // An asker that gets no name calls the approver the operator.
@@ -321,7 +332,7 @@ export function createApprovalService(
     speaker.post(operator, {
       type: 'approve',
       id: createMessageId(at, core.rng),
-      to: one.from,
+      to: pending.from,
       of: id as MessageId,
       ...(Object.keys(ext).length > 0 && { ext }),
       verdict,
@@ -330,7 +341,7 @@ export function createApprovalService(
       ...(approval === undefined ? {} : { context: { approval: approval as Record<string, unknown> } }),
     } as Draft);
     core.note({ kind: 'approval-given', id, verdict, option, reason, by: given.by, approver });
-    release(one, answered.answer!);
+    release(pending, answered.answer!);
     return accept(answered);
   }
 

@@ -36,7 +36,7 @@ export interface DirectVotesComponents {
 interface Progress {
   /** The local voters that have got the question, each with the connection. */
   readonly asked: Map<string, AgentLink>;
-  /** Those of them whose audience or daily budget has refused it. */
+  /** The local voters whose audience or daily budget has refused the question. */
   readonly refused: Set<string>;
   /** On the requester's node: the nodes that have the question, each with the voters that it could not ask. */
   readonly unasked: Map<NodeId, readonly string[]>;
@@ -122,7 +122,8 @@ export class DirectVotes {
     for (const voter of voters) {
       const agent = known.ballots.has(voter.did as Did) ? undefined : local.get(voter.did as Did);
       if (agent?.link === undefined || asked.get(agent.did) === agent.link) continue;
-      if (!core.keys.has(voter.key as Did) || !(agent.did === asker || takesDirectVotes(agent))) continue;
+      const acceptsVote = () => agent.did === asker || takesDirectVotes(agent);
+      if (!core.keys.has(voter.key as Did) || !acceptsVote()) continue;
 
       envelope ??= JSON.parse(known.text) as EnvelopeOf<'ballot'>;
       if (agent.did !== asker && !asked.has(agent.did)) noteRequest(agent, envelope);

@@ -124,7 +124,7 @@ export class CapabilitySearch {
       if (affected.length === 0) return done(answer);
       if (affected.every(({ hits }) => hits.length < limit)) return finish(answer);
 
-      // These hits may have taken the places of other agents.
+      // The affected hits may have displaced other agents from a full list, so search again with a higher limit.
       this.#findRecords({ ...query, limit: Math.max(limit, discoveryLimits.hitsMax) }, viewer, via, finish);
     });
   }

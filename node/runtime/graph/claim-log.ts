@@ -40,8 +40,9 @@ function readEdit({ author, key, value }: EntryChange) {
   }
 
   // An author that supports its own claim has repeated its report.
-  const isAttestation =
-    typeof target === 'string' && !(stance === 'support' && target.startsWith(`${author}/`));
+  const isOwnClaim = typeof target === 'string' && target.startsWith(`${author}/`);
+  const isRepeatedReport = stance === 'support' && isOwnClaim;
+  const isAttestation = typeof target === 'string' && !isRepeatedReport;
   return isAttestation && (stance === 'support' || stance === 'dispute')
     ? { entity: target, stance }
     : undefined;

@@ -66,8 +66,8 @@ export function createMemoryWatch({
     const view = space(id)?.graph.view;
     const shown = changes
       .map((change) => ({ ...change, entity: view?.find(change.id) }))
-      .filter(({ entity, ...one }) =>
-        isEntityReadable(one.id, entity?.body, (...blocks) => mayRead(id, did, blocks)),
+      .filter(({ entity, ...change }) =>
+        isEntityReadable(change.id, entity?.body, (...blocks) => mayRead(id, did, blocks)),
       );
     if (shown.length === 0) return;
     core.turn.afterCommit(() => {

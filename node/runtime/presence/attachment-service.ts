@@ -51,7 +51,8 @@ export class AttachmentService {
       this.lookup = new AttachmentLookup(this.#parts, directory);
       for (const { attachment } of local.list()) this.lookup.announce(attachment);
     }
-    if (isGossiped === (this.sync !== undefined)) return;
+    const wasGossiped = this.sync !== undefined;
+    if (isGossiped === wasGossiped) return;
     for (const node of core.transport.peers()) this.sync?.forget(node);
     this.sync = isGossiped ? createAttachmentSync(core, registry) : undefined;
     for (const node of core.transport.peers()) this.sync?.greet(node);

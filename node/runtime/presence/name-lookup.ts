@@ -55,7 +55,8 @@ export class NameLookup {
     if (this.#waiting.size >= waitingMax) return done();
 
     this.#waiting.set(name, { listeners: [done], isAnswered: false });
-    if (this.#unsent.push(name) === 1) this.#setTimer('publish', gatherMs, () => this.#publish());
+    this.#unsent.push(name);
+    if (this.#unsent.length === 1) this.#setTimer('publish', gatherMs, () => this.#publish());
   }
 
   wasJustFound(agent: Did): boolean {

@@ -56,7 +56,7 @@ export function openStoredTeamRecords(parts: LoadComponents, book: TeamHistory) 
       if (manifest === undefined) return yield* decode(noteSkipped(walkRows(core.store, teamRecordBucket)));
       const ids = [...manifest.used];
       for (const [id, asker, coalition, at] of manifest.unused) {
-        // Without members, a record grades nobody.
+        // An unused record is loaded without its members, so that it changes no agent's grade.
         const body: Partial<TeamRecord> = {
           asker,
           coalition,

@@ -25,7 +25,8 @@ export function mayPassFrame(
 ): boolean {
   if (!servers.separates(node)) return true;
 
-  const isCallerHere = isOutgoing === (senders[frame.type] === 'caller');
+  const isSentByCaller = senders[frame.type] === 'caller';
+  const isCallerHere = isSentByCaller ? isOutgoing : !isOutgoing;
   const caller = identities.ofMachine(isCallerHere ? self : node);
   const worker = identities.ofMachine(isCallerHere ? node : self);
   if (!decide(caller, 'use', { kind: 'agent', name: frame.to }).isAllowed) return false;

@@ -148,18 +148,21 @@ export class HandoverService {
 
   #applyAnswer(from: NodeId, answer: Extract<z.infer<typeof bodySchema>, { kind: 'answer' }>): void {
     const did = answer.agent as Did;
-    const one = this.#waiting.get(did);
+    const handover = this.#waiting.get(did);
     if (
-      one === undefined ||
-      one.seq !== answer.seq ||
-      !one.nodes.has(from) ||
+      handover === undefined ||
+      handover.seq !== answer.seq ||
+      !handover.nodes.has(from) ||
       !this.#parts.presence.attachments.admitAll(answer.earlier)
     ) {
       return this.#core.countIgnored('handover', 'not-asked');
     }
-    one.nodes.set(from, true);
+    handover.nodes.set(from, true);
     for (const { space, version } of answer.spaces) {
-      one.versions.set(space as SpaceId, Math.max(version, one.versions.get(space as SpaceId) ?? 0));
+      handover.versions.set(
+        space as SpaceId,
+        Math.max(version, handover.versions.get(space as SpaceId) ?? 0),
+      );
     }
     for (const [key, value] of answer.invites) this.#core.turn.persist(invitesBucket, key, value);
     // The agent may have been attached to yet another node in between.
@@ -168,16 +171,16 @@ export class HandoverService {
       if (
         node === undefined ||
         node === this.#core.self ||
-        one.nodes.has(node) ||
-        one.nodes.size >= unheardMax
+        handover.nodes.has(node) ||
+        handover.nodes.size >= unheardMax
       ) {
         continue;
       }
-      one.nodes.set(node, false);
+      handover.nodes.set(node, false);
       this.#ask(did, node);
     }
-    this.#keep(did, one.nodes);
-    this.#settle(did, one);
+    this.#keep(did, handover.nodes);
+    this.#settle(did, handover);
   }
 
   #settle(did: Did, handover: Waiting): void {
@@ -188,7 +191,8 @@ export class HandoverService {
     const haveAnswered = [...handover.nodes].every(
       ([node, hasAnswered]) => hasAnswered || this.#isGivenUp(node, nowMs - handover.sinceMs),
     );
-    if (!(areHere && haveAnswered) && nowMs - handover.sinceMs < silentMs) return;
+    const isReady = areHere && haveAnswered;
+    if (!isReady && nowMs - handover.sinceMs < silentMs) return;
     this.#waiting.delete(did);
     this.#core.turn.persist(waitingBucket, did, null);
     for (const edit of handover.edits) edit();
@@ -201,13 +205,13 @@ export class HandoverService {
 
   #tick(): void {
     this.#isTimerSet = false;
-    for (const [did, one] of [...this.#waiting]) {
-      this.#settle(did, one);
+    for (const [did, handover] of [...this.#waiting]) {
+      this.#settle(did, handover);
       if (!this.#waiting.has(did)) continue;
-      const lacks = [...one.versions].some(
+      const lacks = [...handover.versions].some(
         ([space, version]) => (this.#spaces.machine.members(space)?.version ?? 0) < version,
       );
-      for (const [node, hasAnswered] of one.nodes) if (!hasAnswered || lacks) this.#ask(did, node);
+      for (const [node, hasAnswered] of handover.nodes) if (!hasAnswered || lacks) this.#ask(did, node);
     }
     for (const [did, { untilMs }] of [...this.#held]) {
       if (untilMs <= this.#core.clock.nowMs()) this.#expire(did);
@@ -268,31 +272,31 @@ export class HandoverService {
    * Returns true if the message is held. Its `take` is then called later, in order. `about` identifies it in events.
    */
   hold(agent: LocalAgent, space: SpaceId, message: Held): boolean {
-    const one = this.#heldFor(agent.did, space);
-    if (one === undefined || one.untilMs <= this.#core.clock.nowMs()) return false;
-    const queue = one.bySpace.get(space);
+    const hold = this.#heldFor(agent.did, space);
+    if (hold === undefined || hold.untilMs <= this.#core.clock.nowMs()) return false;
+    const queue = hold.bySpace.get(space);
     if (queue === undefined && this.#isDue(agent.did, space, message)) return false;
-    if (one.count >= heldMax || one.chars + message.text.length > heldCharsMax) return false;
-    one.bySpace.set(space, [...(queue ?? []), message]);
-    one.count += 1;
-    one.chars += message.text.length;
+    if (hold.count >= heldMax || hold.chars + message.text.length > heldCharsMax) return false;
+    hold.bySpace.set(space, [...(queue ?? []), message]);
+    hold.count += 1;
+    hold.chars += message.text.length;
     const { about } = message;
-    const event = { kind: 'held', space, ...(about === undefined ? {} : { about }), untilMs: one.untilMs };
+    const event = { kind: 'held', space, ...(about === undefined ? {} : { about }), untilMs: hold.untilMs };
     agent.link?.send(JSON.stringify({ type: 'event', subscription: `space:${space}`, event }));
     return true;
   }
 
   /** Returns the hold queue of an agent that has just moved here or just accepted an invitation to this space. */
   #heldFor(did: Did, space: SpaceId): HeldMessages | undefined {
-    const one = this.#held.get(did);
-    if (one === undefined || one.accepted.has(space)) return one;
+    const hold = this.#held.get(did);
+    if (hold === undefined || hold.accepted.has(space)) return hold;
     const record = this.#spaces.machine.members(space);
-    return one.isComing && (record === undefined || removedIn(record, did) === undefined) ? one : undefined;
+    return hold.isComing && (record === undefined || removedIn(record, did) === undefined) ? hold : undefined;
   }
 
   #openHeld(did: Did, space: SpaceId | undefined): void {
     const untilMs = this.#core.clock.nowMs() + holdMs;
-    const one = this.#held.get(did) ?? {
+    const hold = this.#held.get(did) ?? {
       untilMs,
       isComing: false,
       accepted: new Set(),
@@ -300,19 +304,19 @@ export class HandoverService {
       count: 0,
       chars: 0,
     };
-    one.untilMs = untilMs;
-    if (space === undefined) one.isComing = true;
-    else one.accepted.add(space);
-    this.#held.set(did, one);
+    hold.untilMs = untilMs;
+    if (space === undefined) hold.isComing = true;
+    else hold.accepted.add(space);
+    this.#held.set(did, hold);
     this.#arm();
   }
 
   /** Processes the held messages whose spaces are now available, in their original order. */
   #release(did: Did): void {
-    const one = this.#held.get(did);
-    for (const [space, messages] of [...(one?.bySpace ?? [])]) {
+    const hold = this.#held.get(did);
+    for (const [space, messages] of [...(hold?.bySpace ?? [])]) {
       const waits = messages.findIndex((message) => !this.#isDue(did, space, message));
-      if (waits !== 0) this.#takeFirst(one!, space, waits < 0 ? messages.length : waits);
+      if (waits !== 0) this.#takeFirst(hold!, space, waits < 0 ? messages.length : waits);
     }
   }
 
@@ -333,9 +337,9 @@ export class HandoverService {
 
   /** Processes the held messages after a timeout, so that the agent gets the normal errors for them. */
   #expire(did: Did): void {
-    const one = this.#held.get(did)!;
+    const hold = this.#held.get(did)!;
     this.#held.delete(did);
-    for (const [space, messages] of [...one.bySpace]) this.#takeFirst(one, space, messages.length);
+    for (const [space, messages] of [...hold.bySpace]) this.#takeFirst(hold, space, messages.length);
   }
 
   /** Starts holding an agent's messages to a space whose invitation it accepted, until it is admitted. */
@@ -345,9 +349,9 @@ export class HandoverService {
 
   /** Defers `edit` until the agent's handover ends. Returns false if there is no handover or the queue is full. */
   later(did: Did, edit: () => void): boolean {
-    const one = this.#waiting.get(did);
-    if (one === undefined || one.edits.length >= editsMax) return false;
-    one.edits.push(edit);
+    const handover = this.#waiting.get(did);
+    if (handover === undefined || handover.edits.length >= editsMax) return false;
+    handover.edits.push(edit);
     return true;
   }
 
@@ -368,11 +372,13 @@ export class HandoverService {
   membersChanged(space: SpaceId): void {
     const record = this.#spaces.machine.members(space);
     // A member that was just removed is not waiting for admission, so reject its messages immediately.
-    for (const [did, one] of this.#held) {
-      if (record !== undefined && removedIn(record, did) === record.version) one.accepted.delete(space);
+    for (const [did, hold] of this.#held) {
+      if (record !== undefined && removedIn(record, did) === record.version) hold.accepted.delete(space);
     }
-    for (const [did, one] of [...this.#waiting]) if (one.versions.has(space)) this.#settle(did, one);
-    for (const [did, one] of [...this.#held]) if (one.bySpace.has(space)) this.#release(did);
+    for (const [did, handover] of [...this.#waiting]) {
+    if (handover.versions.has(space)) this.#settle(did, handover);
+    }
+    for (const [did, hold] of [...this.#held]) if (hold.bySpace.has(space)) this.#release(did);
   }
 
   /** Drops the held messages of a disconnected agent. They were never acknowledged as accepted. */

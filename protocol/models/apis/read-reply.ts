@@ -108,7 +108,7 @@ export function explainNoAnswer({ refusal, isFiltered }: Completion): string | u
 
 /** Why the reply has ended, in the words of OpenTelemetry's GenAI conventions. */
 export function finishReasonOf({ fault, isEnded, isFiltered, stop, calls }: Completion) {
-  if (fault !== undefined || !(isEnded || stop)) return 'error';
+  if (fault !== undefined || (!isEnded && !stop)) return 'error';
   if (isFiltered) return 'content_filter';
   if (stop === 'limit') return 'length';
   return calls.size > 0 ? 'tool_call' : 'stop';

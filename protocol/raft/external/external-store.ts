@@ -134,7 +134,8 @@ export function orderMigration(
   const refused = (problem: string) => ({ state: 'refused', problem }) as const;
   const isInStore = group.external !== undefined;
   const isCopied = external?.openGroup?.absorbed.includes(group.id) === true;
-  if (isInStore === (to === 'nats')) {
+  const isAtTarget = to === 'nats' ? isInStore : !isInStore;
+  if (isAtTarget) {
     if (term.isMigrating && (isInStore || isCopied)) {
       return refused('A migration in the other direction is finishing. Wait for its end.');
     }

@@ -114,7 +114,8 @@ export class SeparateLog<Service extends ReplicatedService> {
   #stop(): void {
     this.disk.cutAfter(this.#member?.committed ?? this.disk.lastIndex);
     this.#member?.stop();
-    this.#member = this.term = undefined;
+    this.term = undefined;
+    this.#member = undefined;
     this.isCurrent = false;
   }
 }

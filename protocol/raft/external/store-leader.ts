@@ -189,8 +189,10 @@ export class StoreLeader implements LogLeader {
       },
       (status) => {
         this.#isChecking = false;
-        if (status === undefined) this.#failedAtTick = this.#tick;
-        if (status === undefined) return;
+        if (status === undefined) {
+          this.#failedAtTick = this.#tick;
+          return;
+        }
         caller.status = status;
         this.#trimmedTo = start;
         const laterBytes = this.#unsent.reduce((sum, { bytes }) => sum + bytes, this.#committedBytes);

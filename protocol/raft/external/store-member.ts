@@ -90,7 +90,8 @@ export class StoreMember implements LogMember {
       disk.cutAfter(this.leadership.committed);
       this.#head = this.leadership.head;
       this.#isCurrent = this.#head.state === 'closed';
-      this.#leader = this.leadership = undefined;
+      this.leadership = undefined;
+      this.#leader = undefined;
     }
     if (this.#rebuild === undefined) return;
     const { head, hasDiverged } = this.#rebuild;
@@ -104,7 +105,8 @@ export class StoreMember implements LogMember {
   #call<Result>(run: (store: WorkStore) => Promise<Result>, done: (result: Result) => void): void {
     this.#isBusy = true;
     this.#parts.caller.call(run, (result) => {
-      this.#isBusy = this.#isCurrent = false;
+      this.#isCurrent = false;
+      this.#isBusy = false;
       if (result !== undefined && !this.#isStopped) done(result);
     });
   }

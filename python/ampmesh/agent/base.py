@@ -67,7 +67,9 @@ class AgentBase(Handlers, Steps):
         super().__init__(run_once)
         self._certify: Callable[[Connection], Awaitable[None]] | None = None
         """Set by the host of a replica. It announces the proof that the agent is an instance."""
-        self.name, self._description, self._failover = name, description, failover
+        self.name = name
+        self._description = description
+        self._failover = failover
         self._find: Callable[[], list[Node]] = partial(find_all_nodes if failover else find_nodes, node, token)
         self._replica_key: Key | None = None
         """Set for a replica in a test."""
@@ -77,7 +79,8 @@ class AgentBase(Handlers, Steps):
         """In a test: returns the script for questions that no caller takes."""
         self._budget = {} if budget is None else budget
         check_budget(self._budget, AgentBudget)
-        self._threshold, self._at_once = threshold, at_once
+        self._threshold = threshold
+        self._at_once = at_once
         self._skills: list[Capability] = []
         self._seen: dict[str, None] = {}
         self._queue_workers: list[tuple[str, Callable[[QueuedTask], Any]]] = []

@@ -64,7 +64,8 @@ class AgentInbox(AgentQuestions):
                 connection.spawn(run_reaction(connection.name, "on_message", function, message, trace=trace))
 
     def _act(self, message: Message) -> None:
-        spawn, space = self._connection.spawn, message.get("space", "")
+        spawn = self._connection.spawn
+        space = message.get("space", "")
         voter = self._handlers.get("on_ballot")
         match message["type"]:
             # An award with `terms` may only announce that another agent has won.
@@ -87,7 +88,8 @@ class AgentInbox(AgentQuestions):
                 spawn(self._offer(message))
             case "broadcast" if not space and not message.get("delivery", {}).get("history"):
                 # The node asks on this agent's behalf, and an answer to its own question could recurse.
-                if not (self._tasks.is_working() and message["query"] in self._asking):
+                is_own_question = self._tasks.is_working() and message["query"] in self._asking
+                if not is_own_question:
                     spawn(self._bidder.offer(message))
             case "invite" if is_vote_invitation(message) and "invite" not in dict(self._listeners):
                 refusal = None if voter else "it has no `on_ballot` handler"

@@ -194,7 +194,8 @@ class AgentRequests(AgentBase):
 
         `user`, `on_event` and `on_question` are those of `call`. They reach the parts and the check, but no bid.
         """
-        caller, options = self._find_caller(), RequestOptions(user, on_event, on_question)
+        caller = self._find_caller()
+        options = RequestOptions(user, on_event, on_question)
         with self._open_span("coalition", goal) as span:
             done = await form_coalition(caller, goal, parts, timeout, budget, attempts, on_part, check, prefer, options)
             span.show({"output.value": {"results": done.results, "workers": done.workers}})

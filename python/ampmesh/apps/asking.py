@@ -92,7 +92,8 @@ async def ask(
 def _read_answer(node: Node, task: Message, code: str) -> Answer:
     is_complete = task["status"]["state"] == "TASK_STATE_COMPLETED"
     made = (task.get("artifacts") or [task["status"].get("message", {})])[0]
-    parts, facts = made.get("parts", [{"text": "The task was cancelled."}]), made.get("metadata", {})
+    parts = made.get("parts", [{"text": "The task was cancelled."}])
+    facts = made.get("metadata", {})
     content = parts[0].get("data", parts[0].get("text", ""))
     if not is_complete and not task.get("artifacts"):
         raise AmpError(code, as_text(content))

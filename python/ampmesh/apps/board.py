@@ -146,7 +146,8 @@ class Board:
         await self._queue._call("tell", {"id": id, "about": new_id(), "text": text})
 
     async def _prepare(self, claimed: Message, fresh: list[str], renewal: asyncio.Task[None]) -> HeldTask:
-        base, saved = await self._fetch_branch(), claimed.get("checkpoint", {})
+        base = await self._fetch_branch()
+        saved = claimed.get("checkpoint", {})
         work = await self._queue._unpack(saved) if saved.get("files") else {}
         try:
             if work:

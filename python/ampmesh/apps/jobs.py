@@ -79,7 +79,8 @@ async def take_seat(
             await asyncio.sleep(SIGN_SECONDS)
 
     said: Message = {"type": "proposal"}
-    about, reason = [part], f"does not revise more than {REVISIONS_MAX} times"
+    about = [part]
+    reason = f"does not revise more than {REVISIONS_MAX} times"
     for _ in range(1 + REVISIONS_MAX):
         signs = connection.spawn(give_signs(about))
         try:

@@ -34,7 +34,8 @@ class Listeners:
             self._shown = ""
             if self.on_text_reset:
                 self.on_text_reset()
-        piece, self._shown = text[len(self._shown) :], text
+        piece = text[len(self._shown) :]
+        self._shown = text
         if piece and self.on_text:
             self.on_text(piece)
 

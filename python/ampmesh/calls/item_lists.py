@@ -22,7 +22,8 @@ class ItemLists:
     def add(self, item: Message, text: str) -> None:
         """`text` is the item's own frame."""
         is_plain = "value" in item and "types" not in item
-        if self._first is not None and is_plain and self._is_shown == ("shown" in item) and len(text) < LIST_CHARS_MAX:
+        is_shown = "shown" in item
+        if self._first is not None and is_plain and self._is_shown == is_shown and len(text) < LIST_CHARS_MAX:
             value = to_json(item["value"])
             if len(self._more) < LIST_ITEMS_MAX and self._chars + len(value) <= LIST_CHARS_MAX:
                 self._more.append(value)

@@ -18,7 +18,8 @@ from .turn_queue import TurnQueue
 # The weight of the latest duration in the moving averages.
 LATEST_WEIGHT = 0.2
 # The share of a call's time that waiting and working may take. The rest is for the reply and for a wrong estimate.
-SHARE_ON_ARRIVAL, SHARE_AT_ITS_TURN = 0.9, 0.95
+SHARE_ON_ARRIVAL = 0.9
+SHARE_AT_ITS_TURN = 0.95
 
 
 class Refusal(Exception):

@@ -19,7 +19,8 @@ class ClockProblem:
 
     def hear(self, event: Message) -> None:
         """An empty event ends the problem."""
-        before, self.text = self.text, event.get("problem")
+        before = self.text
+        self.text = event.get("problem")
         self._false_steps_ms = event.get("falseStepsMs", 0)
         if self.text not in (None, before):
             log.warning("%s %s", self.text, ADVICE)

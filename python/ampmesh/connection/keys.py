@@ -24,7 +24,8 @@ def _encode(data: bytes) -> str:
 
 def encode_did(public: bytes) -> str:
     """did:key is the multicodec prefix of Ed25519 and the public key, in base58btc."""
-    number, digits = int.from_bytes(b"\xed\x01" + public, "big"), ""
+    number = int.from_bytes(b"\xed\x01" + public, "big")
+    digits = ""
     while number:
         number, digit = divmod(number, 58)
         digits = BASE58[digit] + digits
@@ -36,7 +37,8 @@ def _read_or_create(name: str, create: Callable[[], bytes]) -> bytes:
     if not file.exists():
         file.parent.mkdir(0o700, parents=True, exist_ok=True)
         # A crash must not leave half a key under the final name, and a link never replaces another process's key.
-        draft, content = file.with_suffix(f".{os.getpid()}"), create()
+        draft = file.with_suffix(f".{os.getpid()}")
+        content = create()
         with open(draft, "wb", opener=lambda path, flags: os.open(path, flags, 0o600)) as secret:
             secret.write(content)
             secret.flush()

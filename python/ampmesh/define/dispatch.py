@@ -33,7 +33,8 @@ async def take_call(
     emit: Emit | None,
     set_queued: SetQueued,
 ) -> Any:
-    name, names = frame["skill"], [handler.skill.name for handler in handlers]
+    name = frame["skill"]
+    names = [handler.skill.name for handler in handlers]
     if name == THINKING_SKILL:
         return write_reply(await accounts.answer(value))
     if name == LISTEN_SKILL:
@@ -68,7 +69,8 @@ async def take_tool_task(connection: Connection, handlers: list[SkillHandler], t
 
 
 async def take_task(connection: Connection, handler: SkillHandler, task: Task) -> Any:
-    skill, is_new = handler.skill, (task._call or {}).get("checked") is True
+    skill = handler.skill
+    is_new = (task._call or {}).get("checked") is True
     value, _ = await from_content(connection, task.content, task.sender)
     # A task on the raw protocol has no mark, and names its skill in the label.
     is_typed = (

@@ -225,7 +225,8 @@ class Handlers:
                 return parse(f"A message of the topic {topic.name}", topic.schema, event["message"]["content"])
 
             def react(event: Message) -> object:
-                id, ext = event["message"]["id"], event["message"].get("ext", {})
+                id = event["message"]["id"]
+                ext = event["message"].get("ext", {})
                 chain = chain_of_event(ext.get(CHAIN_MARK), id)
                 return self._react(
                     connection,

@@ -73,7 +73,8 @@ async def freeing_place_for(request: Request) -> AsyncIterator[Request]:
         yield request
         return
 
-    place, on_item = _read_place(), request.on_item
+    place = _read_place()
+    on_item = request.on_item
     if on_item is None or place is None or not place.limiter.is_chosen:
         async with freeing_place():
             yield request

@@ -71,7 +71,9 @@ async def request_task(
 
     `on_resumed` is called if the worker may have begun the task twice.
     """
-    task, award, ms = task or new_id(), new_id(), round(1000 * seconds)
+    task = task or new_id()
+    award = new_id()
+    ms = round(1000 * seconds)
     task = (facts or {}).get("step", {}).get("id", task)
     # A journal step must not move to another replica, because a repetition must find the worker's stored answer.
     movable = {MOVABLE_MARK: move_scope} if move_scope and "step" not in (facts or {}) else {}

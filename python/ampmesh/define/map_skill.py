@@ -25,7 +25,9 @@ async def map_skill(
         raise misuse("`map` takes a Skill, and then a list.")
     if skill.is_stream:
         raise misuse(f"The skill {skill.name} is a stream, so `map` cannot call it.")
-    if (skill.state is None) != (key is None):
+    has_state = skill.state is not None
+    has_key = key is not None
+    if has_state != has_key:
         raise misuse(f"`map` takes `key` if and only if the skill has a state. Check that of {skill.name}.")
     if type(concurrency) is not int or concurrency < 1:
         raise misuse("`concurrency` must be a whole number of 1 or more.")

@@ -157,7 +157,8 @@ def in_scope(scope: Scope | None) -> Iterator[None]:
 @contextmanager
 def living(scope: Scope) -> Iterator[None]:
     """Wraps a handler from its start to its end."""
-    life, token = scope.life, _running.set(scope)
+    life = scope.life
+    token = _running.set(scope)
     try:
         yield
     except asyncio.CancelledError:

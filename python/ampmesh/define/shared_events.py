@@ -71,7 +71,8 @@ class SharedEvents:
         if all(instance["did"] != sender for instance in await read_instances(self._connection)):
             raise PermissionError("only its replicas may ask that")
 
-        done, asked = request.get("done", []), request.get("asked", [])
+        done = request.get("done", [])
+        asked = request.get("asked", [])
         for event in done:
             self._note_done(event["key"], event["at"])
         stages = [self._stage_of(shared["key"], shared["at"]) for shared in asked]
@@ -98,7 +99,8 @@ class SharedEvents:
         self._unconfirmed.append({"key": event.key, "at": event.at})
 
         async with self._confirming:
-            done, self._unconfirmed = self._unconfirmed[:BATCH_MAX], self._unconfirmed[BATCH_MAX:]
+            done = self._unconfirmed[:BATCH_MAX]
+            self._unconfirmed = self._unconfirmed[BATCH_MAX:]
             with suppress(AmpError):
                 others = await self._list_others() if done else []
                 await asyncio.gather(*(self._send(did, {"done": done}) for did in others), return_exceptions=True)

@@ -184,7 +184,8 @@ class Bidder:
     async def offer(self, asked: Message) -> None:
         if not self._skills or (self._threshold > 0 and not await self._is_meant(asked)):
             return await decline(self._connection, asked)
-        skill, thread = await self.choose(asked["query"], self._skills), str(asked.get("thread", asked["id"]))
+        skill = await self.choose(asked["query"], self._skills)
+        thread = str(asked.get("thread", asked["id"]))
         ext = asked.get("ext", {}) if asked.get("to") == self._connection.did else {}
         is_named = ext.get("chosen") == "by-name" and not ext.get("isUnnamed")
         if asked.get("job") and not is_named and not skill.takes_questions:
@@ -216,7 +217,8 @@ class Bidder:
 
     async def bid(self, cfp: Message) -> None:
         """A call for a coalition allows a bid for some of its skills. Any other call needs all of them."""
-        called, head = cfp.get("skills", []), {"to": cfp["from"], "task": cfp["task"]}
+        called = cfp.get("skills", [])
+        head = {"to": cfp["from"], "task": cfp["task"]}
         found = {text: own for text in called if (own := await self._find_for_bid(text, cfp))}
         if not called and self.workers and self._on_bid is not None:
             # Without `skills`, the content says what is wanted.
@@ -234,7 +236,9 @@ class Bidder:
         bids = {text: bid for text, own in found.items() if (bid := by_skill[own.id])}
         found = {text: own for text, own in found.items() if text in bids}
         is_whole = all(text in found for text in called)
-        if not (self.workers or found) or not (is_whole or (found and cfp.get("ext", {}).get("anySkills"))):
+        has_offer = self.workers or found
+        is_enough = is_whole or (found and cfp.get("ext", {}).get("anySkills"))
+        if not has_offer or not is_enough:
             await self._connection.send(
                 type="refuse", reason=DECLINED if by_skill and not bids else "nothing that I announced", **head
             )
@@ -319,7 +323,8 @@ class Bidder:
                 scope.life.has_failed = True
                 (scope.life.span or NO_SPAN).fail(error)
             used_up = error if isinstance(error, AmpError) and error.code == "AMP-2102" else None
-            if not (used_up and used_up.facts.get("isOfCoalition")):
+            is_coalition_budget = used_up and used_up.facts.get("isOfCoalition")
+            if not is_coalition_budget:
                 log.exception("does not bid", extra={"agent": self._name})
 
             if used_up:
@@ -351,7 +356,8 @@ class Bidder:
 
     async def _is_meant(self, asked: Message) -> bool:
         """Whether the request names this agent, or a part of it fits this agent and no other twice as well."""
-        did, whole = self._connection.did, cut_text(asked["query"], 1000)
+        did = self._connection.did
+        whole = cut_text(asked["query"], 1000)
         chosen = asked.get("ext", {}).get("chosen") if asked.get("to") == did else None
         if chosen == "by-name":
             return True

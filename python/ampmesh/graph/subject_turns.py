@@ -58,7 +58,8 @@ class SubjectTurns:
         if (own, serving) == (self._own, self._serving):
             return
 
-        self._own, self._serving = own, serving
+        self._own = own
+        self._serving = serving
         for subject, turn in self._turns.items():
             owner = self._owner_of(subject)
             if owner == own:

@@ -25,7 +25,9 @@ _MARKED_ID = re.compile(r"~\.(00?)(?:0|[1-9]\d*)\Z", re.ASCII)
 
 
 def read_move_scope(mark: object) -> MoveScope | None:
-    return "any" if mark == "any" else "instances" if mark == "instances" else None
+    if mark == "any":
+        return "any"
+    return "instances" if mark == "instances" else None
 
 
 def write_call_id(session: str, number: int, scope: MoveScope | None) -> str:

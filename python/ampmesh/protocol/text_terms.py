@@ -47,7 +47,8 @@ def read_text_terms(tracestate: object, sender: str, name: str) -> RequestTerms:
 
 def write_text_terms(terms: RequestTerms, sender: str) -> str | None:
     """The terms come before the entries of other vendors. A list that is too long loses whole entries from its end."""
-    account, origin = terms.account, terms.origin or Origin()
+    account = terms.account
+    origin = terms.origin or Origin()
     mark = sender[-MARK_LENGTH:]
     own = {
         "ampmesh": account and f"{account.id}@{account.requester}",
@@ -99,7 +100,8 @@ def _write_account_flags(account: AccountAddress) -> str | None:
 
 def _read_origin(entries: dict[str, str], sender: str, name: str) -> Origin | None:
     """Entries count only if they end like the sender's DID, because a raw agent can mix up its requests."""
-    user, listener = entries.get("ampmesh-for"), entries.get("ampmesh-up")
+    user = entries.get("ampmesh-for")
+    listener = entries.get("ampmesh-up")
     if user is None and listener is None:
         return None
 

@@ -18,7 +18,9 @@ REMEMBERED_MAX = 4096
 MASKED_LENGTH_MIN = 6
 TOOLS_TAG = "amp/tools"
 # Tags of a skill's capability.
-CALLS_TAG, IDEMPOTENT_TAG, AUDIENCE_TAG = "amp/calls", "amp/idempotent", "amp/audience"
+CALLS_TAG = "amp/calls"
+IDEMPOTENT_TAG = "amp/idempotent"
+AUDIENCE_TAG = "amp/audience"
 AGENT_SKILL_TAG = "amp/agent"
 # In the `ext` of an award that stands for a call, and the only key of content that holds a payload as text.
 CALL_MARK = "amp/call"

@@ -59,7 +59,8 @@ async def open_listener(
     `lasting_id` is the same for each attempt at a stored call. `on_asking` is called every few seconds while a
     question of the nested work is open.
     """
-    connection, outer = listeners.connection, origin.listener
+    connection = listeners.connection
+    outer = origin.listener
     listed = await list_agents(connection, [connection.did]) if lasting_id else []
     address = ListenerAddress(
         (lasting_id or new_id())[-LISTENER_ID_LENGTH:],
@@ -148,7 +149,8 @@ class _Handlers:
 
     async def _answer(self, question: Question) -> Any:
         """`on_question` may call `ask_user`, which then asks the next listener."""
-        scope, on_question = self._scope, self._options.on_question
+        scope = self._scope
+        on_question = self._options.on_question
         assert on_question is not None
         if scope is not None and scope.request is not None:
             scope = replace(scope, request=HandlerRequest(scope.request.origin, question.id, scope.request.reporter))

@@ -22,7 +22,8 @@ RETRY_SECONDS = 1
 # For all questions of an agent, so that thousands do not overload a listener that is only slow.
 RETRIES_PER_SECOND = 100
 # A listener that has crashed never answers, and the asker's key or lock would stay blocked for an hour.
-LOST_SECONDS_WITH_KEY, LOST_SECONDS = 30, 300
+LOST_SECONDS_WITH_KEY = 30
+LOST_SECONDS = 300
 QUESTIONS_MAX = 1000
 
 

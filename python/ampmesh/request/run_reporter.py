@@ -70,7 +70,8 @@ class RunReporter:
 
     def _take_partial(self) -> None:
         """A comparison reads the whole text, so it happens once for each report, and not for each piece."""
-        text, self._next_partial = self._next_partial, None
+        text = self._next_partial
+        self._next_partial = None
         if text is None:
             return
 

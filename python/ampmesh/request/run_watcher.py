@@ -32,7 +32,8 @@ class RunWatcher:
         self._held: dict[str, tuple[list[Message], asyncio.TimerHandle]] = {}
 
     def take(self, report: Message) -> None:
-        id, parent = report["run"]["id"], report["run"].get("parent")
+        id = report["run"]["id"]
+        parent = report["run"].get("parent")
         if self._knows(id) or parent in (None, self._own_run) or self._knows(parent):
             return self._show(report)
 

@@ -42,7 +42,8 @@ async def serving_request(connection: Connection, task: Task, what: str) -> Asyn
         return
 
     # All attempts at a call with a key are one run.
-    journal, listener = read_journal(), origin.listener
+    journal = read_journal()
+    listener = origin.listener
     id = (task.id if journal else new_id())[-RUN_ID_LENGTH:]
     reporter = RunReporter(connection.request_listeners, listener, id, connection.name, listener.call or task.id)
     reporter.add({"type": "start"})

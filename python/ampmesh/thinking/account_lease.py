@@ -50,7 +50,8 @@ class AccountLease:
         if stored is None or stored["serial"] == 0:
             return None
 
-        used, ceiling = stored["used"], stored["ceiling"]
+        used = stored["used"]
+        ceiling = stored["ceiling"]
         self._serial = stored["serial"]
         self._lost = {kind: max(0, ceiling.get(kind, 0) - used.get(kind, 0)) for kind in KINDS}
         self._note_size(used)

@@ -104,7 +104,9 @@ class Accounts:
 
     async def answer(self, report: Message) -> str:
         """A report goes to one of this agent's accounts, or on to the requester of one of its replies."""
-        id, thought, step = report["account"], report.get("thought"), report["step"]
+        id = report["account"]
+        thought = report.get("thought")
+        step = report["step"]
         reporter = self._connection.reporter
         to, known = reporter.relays.by_id.get(id, (None, set()))
         listeners = list(known) if thought else []

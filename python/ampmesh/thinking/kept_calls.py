@@ -85,7 +85,8 @@ class KeptCalls:
         return batch.calls.get(name) if (batch := self._batches.get(runner)) else None
 
     def _begin(self, frame: Message, value: Any, is_stream: bool, set_queued: SetQueued) -> _KeptCall:
-        runner, terms = frame["from"], frame["terms"]["kept"]
+        runner = frame["from"]
+        terms = frame["terms"]["kept"]
         self._require_room(runner)
         batch = self._batches.setdefault(runner, _Batch())
         kept = _KeptCall(

@@ -107,11 +107,13 @@ class Reporter:
         with suppress(AmpError):
             wanted = [str(account.heir)] if str(account.heir).startswith("did:") else None
             listed = await list_agents(self._connection, wanted)
-            heirs = [one["did"] for one in listed if one["isOnline"] and heir_of(one) == account.heir]
+            heirs = [agent["did"] for agent in listed if agent["isOnline"] and heir_of(agent) == account.heir]
 
         addresses = [AccountAddress(did, account.id) for did in heirs or [account.requester]]
         deliveries: list[str] = []
-        for asking in asyncio.as_completed([self._connection.share(self._deliver(one, report)) for one in addresses]):
+        for asking in asyncio.as_completed(
+            [self._connection.share(self._deliver(address, report)) for address in addresses]
+        ):
             deliveries.append(await asking)
             if deliveries[-1] not in ("closed", "unreachable", "refused"):
                 return deliveries[-1]

@@ -19,7 +19,8 @@ LIBRARY_FOLDERS = tuple(
 
 @cache
 def is_own(file: str) -> bool:
-    return not (file.startswith(("<", *LIBRARY_FOLDERS)) or "site-packages" in file or "dist-packages" in file)
+    is_library = file.startswith(("<", *LIBRARY_FOLDERS)) or "site-packages" in file or "dist-packages" in file
+    return not is_library
 
 
 def find_place(frame: FrameType | None) -> str | None:

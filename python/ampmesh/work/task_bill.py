@@ -59,7 +59,8 @@ class TaskBill:
         if self._account is None:
             return {}
 
-        spent, usage = self._account.spent, self._account.usage
+        spent = self._account.spent
+        usage = self._account.usage
         amount = {"tokens": round(spent["tokens"]), "moneyMicros": round(MICROS_PER_UNIT * spent["cost"]), "timeMs": 0}
         if usage is None or not usage.unknown:
             amount["calls"] = round(spent["calls"])

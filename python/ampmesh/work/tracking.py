@@ -17,14 +17,16 @@ if TYPE_CHECKING:
 Outcome = Literal["done", "failed"] | None
 # Of a failure. None is the agent's own code.
 Cause = Literal["late", "others"] | None
-WINDOW_OUTCOMES, WINDOW_MS = 10, 600_000
+WINDOW_OUTCOMES = 10
+WINDOW_MS = 600_000
 # A caller cancels at about the deadline, by its own clock.
 DEADLINE_SLACK_MS = 200
 REFUSALS_MAX = 100
 # Half of the default deadline. A caller that gives a handler so long has not hurried.
 HANG_MS = 30_000
 # A handler hangs if it runs this long, and this many times as long as its skill is known to need.
-STALL_MS_MIN, STALL_FACTOR = 1000, 2
+STALL_MS_MIN = 1000
+STALL_FACTOR = 2
 
 
 class HandlerWatch:
@@ -119,7 +121,9 @@ class WorkTracker:
                 is_own = origin is None or is_thrown_by_callee(error)
                 # A nested call has the same deadline as this call, and may fail on it first. That failure counts as
                 # late.
-                cause: Cause = None if is_own else "late" if is_late() else "others"
+                cause: Cause = None
+                if not is_own:
+                    cause = "late" if is_late() else "others"
                 self._record(name, *judge(error), str(error), cause, handler.is_alone)
             is_counted = True
 

@@ -63,7 +63,8 @@ async function watchRun(
     report({ state: 'running', summary: note });
 
     const version = JSON.stringify([endedAt, counts]);
-    if (out !== undefined && version !== written && (endedAt !== undefined || state === 'paused')) {
+    const isAtRest = endedAt !== undefined || state === 'paused';
+    if (out !== undefined && version !== written && isAtRest) {
       await writeResults(out, skipNull ? withoutNulls(runs.results(id)) : runs.results(id));
       written = version;
       log(`The results are in ${out}.`);

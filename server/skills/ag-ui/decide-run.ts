@@ -31,6 +31,6 @@ export function decideRun(records: readonly TurnRecord[], facts: RunFacts): RunD
   const call = { do: 'call', attempt: record.attempt } as const;
   // A client keeps its interrupts after an error, so its retry has answers too.
   if (record.end === 'failed' && !isRepeated) return { ...call, mayRetry: true };
-  if (isStored || !(isRepeated || hasAnswers)) return { ...call, mayRetry: !isRepeated && !hasAnswers };
+  if (isStored || (!isRepeated && !hasAnswers)) return { ...call, mayRetry: !isRepeated && !hasAnswers };
   return { do: record.end === 'failed' ? 'repeat-failure' : 'report-stop' };
 }

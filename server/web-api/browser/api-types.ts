@@ -104,7 +104,7 @@ export interface ShownAgent {
   readonly group: string;
   readonly node: string;
   readonly isPerson: boolean;
-  /** It stands for a command or an HTTP client, or belongs to its node. */
+  /** The agent represents a command or an HTTP client, or is its node's own. */
   readonly isClient: boolean;
   /** It serves a shared folder, source or model. */
   readonly isShare: boolean;
@@ -144,7 +144,7 @@ export interface AgentWork {
 
 export interface MeshHealth {
   readonly failing: readonly FailingSkill[];
-  /** Those of other machines. */
+  /** The faults of other machines. */
   readonly faults: readonly Readonly<Record<'node' | 'machine' | 'what' | 'todo', string>>[];
   readonly gaps: readonly string[];
 }

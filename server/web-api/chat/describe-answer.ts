@@ -107,9 +107,10 @@ function listParticipants(
     const contributed = [
       ...(isLead ? [plan?.tasks.length ? 'Divided the work and wrote the answer' : 'Wrote the answer'] : []),
       ...(!isLead && leads.includes(did as Did) ? ['Led until another agent took over'] : []),
-      ...parts.flatMap(({ contribution, text, isInAnswer }) =>
-        contribution.author === did && !(isLead && isInAnswer) ? oneLine(text, 160) : [],
-      ),
+      ...parts.flatMap(({ contribution, text, isInAnswer }) => {
+        const isLeadsOwnAnswer = isLead && isInAnswer;
+        return contribution.author === did && !isLeadsOwnAnswer ? oneLine(text, 160) : [];
+      }),
       ...(itemCount > 0 ? [`Worked on ${countOf(itemCount, 'item')}`] : []),
       ...(choice === undefined ? [] : [`Voted for “${oneLine(choice, 80)}”`]),
     ];

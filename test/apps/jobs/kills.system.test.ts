@@ -43,7 +43,7 @@ test('the job completes, and no finished subtask is done again', async () => {
       return [name, shop.ampmesh(['agent', 'run', file], { node: at % 3 })];
     }),
   );
-  const dids = await Promise.all([...processes].map(([name, one]) => one.joined(`${name}-0`)));
+  const dids = await Promise.all([...processes].map(([name, child]) => child.joined(`${name}-0`)));
   const countAble = async () =>
     (await shop.asker.listAgents(dids)).filter((agent) => agent.capabilities.length > 0).length;
   await expect.poll(countAble).toBe(roles.length);

@@ -63,8 +63,8 @@ function toSkill(
   required: readonly string[],
   outputs: object,
 ) {
-  const shape = Object.entries(given).map(([key, one]) => {
-    const field = z.string().describe(cutText(one.description ?? '', 200));
+  const shape = Object.entries(given).map(([key, property]) => {
+    const field = z.string().describe(cutText(property.description ?? '', 200));
     return [key, required.includes(key) ? field : field.optional()];
   });
   return {

@@ -90,15 +90,15 @@ const table = fc.constantFrom('clients', 'deals', 'archive');
 const column = fc.constantFrom('email', 'city', 'contact', 'note');
 const migration = fc
   .tuple(table, table, column, column)
-  .chain(([one, other, from, to]) =>
+  .chain(([table, other, from, to]) =>
     fc.constantFrom(
-      `ALTER TABLE ${one} RENAME ${from} TO ${to}`,
-      `ALTER TABLE ${one} RENAME email TO swap; ALTER TABLE ${one} RENAME ${to} TO email; ALTER TABLE ${one} RENAME swap TO ${to}`,
-      `ALTER TABLE ${one} ADD copy_${to} text; UPDATE ${one} SET copy_${to} = email`,
-      `ALTER TABLE ${one} RENAME TO ${other}`,
-      `CREATE TABLE ${other}_2 AS SELECT * FROM ${one}`,
-      `DROP VIEW contacts; CREATE VIEW contacts AS SELECT id, id AS address, email || '' AS city FROM ${one}`,
-      `CREATE VIEW recent AS SELECT id, email AS ${to} FROM ${one}`,
+      `ALTER TABLE ${table} RENAME ${from} TO ${to}`,
+      `ALTER TABLE ${table} RENAME email TO swap; ALTER TABLE ${table} RENAME ${to} TO email; ALTER TABLE ${table} RENAME swap TO ${to}`,
+      `ALTER TABLE ${table} ADD copy_${to} text; UPDATE ${table} SET copy_${to} = email`,
+      `ALTER TABLE ${table} RENAME TO ${other}`,
+      `CREATE TABLE ${other}_2 AS SELECT * FROM ${table}`,
+      `DROP VIEW contacts; CREATE VIEW contacts AS SELECT id, id AS address, email || '' AS city FROM ${table}`,
+      `CREATE VIEW recent AS SELECT id, email AS ${to} FROM ${table}`,
     ),
   );
 

@@ -29,7 +29,7 @@ async function measure(serve: (seed: number) => Times | Promise<Times>) {
 
 function print(name: string, ways: Record<string, ReturnType<typeof summarize>>): void {
   const cells = Object.entries(ways).map(
-    ([way, one]) => `${way} ${(one.meanMs / 1_000).toFixed(1)} s, ${one.failedCount} failed`,
+    ([way, measured]) => `${way} ${(measured.meanMs / 1_000).toFixed(1)} s, ${measured.failedCount} failed`,
   );
   console.log(`${name}: ${cells.join('; ')}`);
 }

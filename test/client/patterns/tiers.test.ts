@@ -55,13 +55,13 @@ const did = (at: number) => agents[at]!.did;
 async function answerPerson(at: number, option: string): Promise<{ id: string; opinions: unknown }> {
   const findWaiting = () =>
     world.nodes
-      .flatMap((node) => node.peer.approvals.list().map((approval) => ({ node, one: approval })))
-      .find(({ one }) => one.answer === undefined && one.options.length > 0);
+      .flatMap((node) => node.peer.approvals.list().map((approval) => ({ node, approval })))
+      .find(({ approval }) => approval.answer === undefined && approval.options.length > 0);
   await until(() => findWaiting() !== undefined);
-  const { node, one } = findWaiting()!;
+  const { node, approval } = findWaiting()!;
   expect(node).toBe(world.nodes[at]);
-  node.peer.approvals.answer(one.id, { verdict: 'approve', option });
-  return { id: one.id, opinions: one.opinions };
+  node.peer.approvals.answer(approval.id, { verdict: 'approve', option });
+  return { id: approval.id, opinions: approval.opinions };
 }
 
 async function openVotingSpace(voters: readonly Did[], goal: string): Promise<string> {

@@ -99,7 +99,11 @@ test('a local copy answers like its node, also while the node is down, and later
 
 /** Between an agent and its node: words may be changed on their way to the agent. */
 async function startAttacker(target: string, change: (message: Record<string, unknown>) => void) {
-  const server = new WebSocketServer({ port: 0, host: '127.0.0.1', handleProtocols: ([one]) => one! });
+  const server = new WebSocketServer({
+    port: 0,
+    host: '127.0.0.1',
+    handleProtocols: ([offered]) => offered!,
+  });
   await new Promise((resolve) => server.once('listening', resolve));
   server.on('connection', (client) => {
     const node = new Socket(target, ['amp.v1.json']);

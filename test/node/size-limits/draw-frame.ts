@@ -56,16 +56,16 @@ function listDeclared(type: string, path: Place['path'], schema: Schema): Place[
       { type, path: [...path, 'own'] },
     ];
   }
-  return Object.entries(schema.properties).flatMap(([key, one]) =>
-    path.length === 0 && isSkipped(type, key) ? [] : listDeclared(type, [...path, key], Object(one)),
+  return Object.entries(schema.properties).flatMap(([key, property]) =>
+    path.length === 0 && isSkipped(type, key) ? [] : listDeclared(type, [...path, key], Object(property)),
   );
 }
 
 /** The texts of an example inside objects whose form only their handler knows. */
 function listShown(type: string, path: Place['path'], value: unknown): Place[] {
   if (typeof value === 'string') return path.length > 1 ? [{ type, path }] : [];
-  return Object.entries(Object(value)).flatMap(([key, one]) =>
-    listShown(type, [...path, Array.isArray(value) ? Number(key) : key], one),
+  return Object.entries(Object(value)).flatMap(([key, field]) =>
+    listShown(type, [...path, Array.isArray(value) ? Number(key) : key], field),
   );
 }
 

@@ -69,6 +69,6 @@ function toPython(value: unknown): string {
   if (Array.isArray(value)) return `[${value.map(toPython).join(', ')}]`;
   if (typeof value !== 'object') return JSON.stringify(value);
 
-  const entries = Object.entries(value).map(([name, one]) => `${JSON.stringify(name)}: ${toPython(one)}`);
+  const entries = Object.entries(value).map(([name, field]) => `${JSON.stringify(name)}: ${toPython(field)}`);
   return `{${entries.join(', ')}}`;
 }

@@ -16,7 +16,7 @@ export interface Field {
   readonly name: string;
   readonly label: string;
   readonly kind: 'text' | 'number' | 'choice' | 'choices' | 'lines' | 'json' | 'group' | 'list';
-  /** What it stands for while it is empty. A `required` text or list is then an empty one. */
+  /** The value of the field while it is empty. With `required`, that is an empty text or list. */
   readonly blank: 'required' | 'omitted' | 'null';
   readonly text: string;
   readonly options: readonly unknown[];

@@ -342,10 +342,11 @@ function AnswerView({
       ),
     );
   });
+  const isIncomplete = outcome === 'partial' || outcome === 'failed';
   return [
     h(Prose, { text: body, files, cite, findAction }),
     needsInput && notice('busy', 'inbox', 'Please reply, so that the work can go on.'),
-    (outcome === 'partial' || outcome === 'failed') &&
+    isIncomplete &&
       !needsInput &&
       notice(
         'warning',

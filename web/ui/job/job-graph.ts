@@ -144,6 +144,7 @@ function drawLeads({ story, view, teamWork }: JobMoment) {
   const { leads = [], failedLeads = [] } = teamWork ?? {};
   const lead = leads.at(-1);
   const last = failedLeads.at(-1);
+  const hasNoLastingLead = last === undefined || last.successor !== undefined;
   return [
     failedLeads.map(({ name, reason, successor }) =>
       drawNode(
@@ -153,7 +154,7 @@ function drawLeads({ story, view, teamWork }: JobMoment) {
       ),
     ),
     lead !== undefined &&
-      (last === undefined || last.successor !== undefined) &&
+      hasNoLastingLead &&
       div('row', small('Led by'), drawAgent(story, lead, view.team!.leads.at(-1))),
   ];
 }

@@ -14,10 +14,10 @@ export function findAskingRun(approval: PendingApproval): string | undefined {
 /** A workflow puts its question only to the node that runs it. */
 export function listWaitingRuns(runs: readonly ListedRun[], { approvals }: ShownNow): ListedRun[] {
   const asking = new Set(approvals.map(findAskingRun));
-  return runs.filter(
-    ({ id, kind, state, needsOwner }) =>
-      needsOwner || (kind === 'workflow' && state === 'approval' && !asking.has(id)),
-  );
+  return runs.filter(({ id, kind, state, needsOwner }) => {
+    const awaitsUnlistedApproval = kind === 'workflow' && state === 'approval' && !asking.has(id);
+    return needsOwner || awaitsUnlistedApproval;
+  });
 }
 
 export function WaitingRuns({ runs }: { readonly runs: readonly ListedRun[] }) {

@@ -19,6 +19,7 @@ const missingLock: Readonly<Record<Ecosystem, readonly [string, string]>> = {
   ],
 };
 
+/** Captures the path of a local requirement: `-e ./lib`, `vendor/a.whl` or `name @ file:///opt/lib`. */
 const localRequirement = /^(?:-e +|\S+ *@ *file:(?:\/\/)?)?((?:\.{0,2}|vendor)\/[^\s[;]*)/gm;
 
 /** Returns warnings. @throws AmpError AMP-1502 if a lock file is missing or stale, or names a file that does not travel */

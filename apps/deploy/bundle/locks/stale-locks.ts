@@ -96,6 +96,7 @@ export function lacksPoetryDependency(read: ReadText, path: string): boolean {
 
 /** Reads a requirement of PEP 508. Returns nothing for an option, a path or a comment. */
 function parseRequirement(line: string): Requirement[] {
+  // Captures the name, the extras and the version range of a requirement such as `httpx[http2] >=0.27`.
   const found = /^\s*(\w[\w.-]*)\s*(?:\[([^\]]*)\]\s*)?(?:\(?\s*([<>=!~][^;#)\\]*)|[@;#]|$)/.exec(
     line.split(' --')[0]!,
   );

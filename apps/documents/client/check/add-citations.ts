@@ -44,9 +44,8 @@ export function addCitations(
         ` ${splitWords(text).join(' ')} `.includes(` ${phrase} `);
       const share = measureShare(claim, question, [text]);
       const isOnSubject = ownCount >= wordsMin || measureShare(claim, '', [text]) >= shareMin.withFact;
-      return isWhole || (isLong && isOnSubject && share >= shareMin.words)
-        ? share + measureShare(claim, '', [text])
-        : 0;
+      const isParaphrase = isLong && isOnSubject && share >= shareMin.words;
+      return isWhole || isParaphrase ? share + measureShare(claim, '', [text]) : 0;
     });
     const best = Math.max(0, ...shares);
     // A sentence of a source that the answer cites elsewhere is checked against that source.

@@ -166,9 +166,11 @@ function doubtCopy(fact: Fact, known: readonly Fact[], onRemark: CheckInit['onRe
   }
   if (
     !fact.sign &&
-    origins.every(
-      ({ sign, isInTable, text }) => sign === '-' || (sign === '(' && isInTable && !/^\d{4}$/.test(text)),
-    )
+    origins.every(({ sign, isInTable, text }) => {
+      // In a table, brackets mark a negative amount, except around a year.
+      const isBracketedAmount = sign === '(' && isInTable && !/^\d{4}$/.test(text);
+      return sign === '-' || isBracketedAmount;
+    })
   ) {
     onRemark?.(`The source gives ${fact.phrase} as a negative number. Its direction was not checked.`);
   }
@@ -213,6 +215,7 @@ function listCounts(prose: string, citedCount: number): string {
 
 /** Runs of capitalised words inside a sentence, such as a firm's name, of which no word occurs in any text. */
 function findInventedNames(claim: string, texts: readonly string[]): readonly string[] {
+  // Finds `Ada Lovelace` in `written by Ada Lovelace`.
   const runs: string[] = claim.match(/(?<=\p{Ll},? \**)\p{Lu}\p{Ll}{2,}(?: \p{Lu}\p{Ll}{2,})+/gu) ?? [];
   const known = runs.length === 0 ? '' : texts.join(' ').toLowerCase();
   return runs.filter((run) =>
@@ -234,6 +237,7 @@ function findMisplacedNames(
     texts.some((text) => text.toLowerCase().includes(word.toLowerCase()));
   const isName = (word: string) =>
     all.some((text) => text.includes(word)) && !all.some((text) => text.includes(word.toLowerCase()));
+  // Finds each capitalized word of three or more letters.
   const names = (claim.match(/(?<![\p{L}\p{N}])\p{Lu}\p{Ll}{2,}/gu) ?? []).filter(
     (word) => !isIn(background, word) && isName(word),
   );

@@ -5,6 +5,7 @@ const code = /```[\s\S]*?```|`[^`\n]*`/g;
 export const citation =
   /[[【［](?:\^|sources? )?(\d{1,4}(?:\s*[,;–-]\s*\d{1,4})*)(?:(?::\d+)?†[^\]】\n]{0,60})?[\]】］](?!\()/gi;
 const leadingCitations = new RegExp(`^(\\s*(?:${citation.source}|[\\d,;\\s–-]+[\\]】］])\\.?)+\\s*`, 'i');
+/** The start of a list item, such as `- `, `1. ` or `## 2) `. */
 export const listMarker = /^\s*(?:#+\s*)?(?:[-*•]|\d+[.)])\s+/;
 /** The longest range, as in `[2-5]`, that counts as a citation. */
 const rangeMax = 50;
@@ -58,8 +59,6 @@ export function splitSentences(prose: string) {
       let head = '';
       if (last !== undefined) {
         head = isOpen ? segment : (leadingCitations.exec(segment)?.[0] ?? '');
-      }
-      if (last !== undefined) {
         last.text = last.text + head;
         last.end = last.end + head.length;
       }

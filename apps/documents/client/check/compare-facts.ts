@@ -51,14 +51,15 @@ export function isRelabelled({ code, period }: Fact, origins: readonly Fact[]): 
       isSameUnit(origin.period ?? [], period ?? []) ||
       (isRivalUnit(origin.units, period) && !origin.period),
   );
-  return (
-    (code !== undefined &&
-      codes.length === 1 &&
-      codes[0] !== code &&
-      isCurrencyCode(code) === isCurrencyCode(codes[0]!) &&
-      !hasExchangeRate) ||
-    (!hasPeriodFactor && origins.some((origin) => isRivalUnit(origin.period, period)))
-  );
+  const hasOtherCurrency =
+    code !== undefined &&
+    codes.length === 1 &&
+    codes[0] !== code &&
+    isCurrencyCode(code) === isCurrencyCode(codes[0]!) &&
+    !hasExchangeRate;
+  const hasOtherPeriod = () =>
+    !hasPeriodFactor && origins.some((origin) => isRivalUnit(origin.period, period));
+  return hasOtherCurrency || hasOtherPeriod();
 }
 
 /** These convert between units of time and to percentages, so no source states them. */
@@ -96,7 +97,8 @@ function isDateStated(fact: Fact, known: readonly Fact[]): boolean {
       const stated = other.split('-');
       // A letter often gives the year only once.
       const isYearKnown = stated[0] === '*' && years.includes(wanted[0]!);
-      return wanted.every((part, at) => part === '*' || part === stated[at] || (at === 0 && isYearKnown));
+      const isStated = (part: string, at: number) => part === stated[at] || (at === 0 && isYearKnown);
+      return wanted.every((part, at) => part === '*' || isStated(part, at));
     }),
   );
 }
@@ -105,7 +107,8 @@ export const isSameUnit = (a: readonly Unit[], b: readonly Unit[]) =>
   a.some((unit) => b.some(({ kind, factor }) => kind === unit.kind && factor === unit.factor));
 
 function hasSameSign(claimed: Fact, stated: Fact, hasOwnWords: boolean): boolean {
-  if (claimed.sign === '+') return stated.sign !== '-' && !(stated.sign === '(' && stated.isInTable);
+  const isNegativeInTable = stated.sign === '(' && stated.isInTable;
+  if (claimed.sign === '+') return stated.sign !== '-' && !isNegativeInTable;
   if (claimed.sign === '-') return stated.sign === '-' || stated.sign === '(' || stated.form === 'group';
   if (claimed.sign === '(' || stated.sign !== '-') return true;
   // A ledger writes spending with a minus.

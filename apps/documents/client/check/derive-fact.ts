@@ -40,11 +40,8 @@ const dayMs = 86_400_000;
 export function deriveFact(fact: Fact, known: readonly Fact[], isShown: boolean): Derivation | undefined {
   const operands: Fact[] = [];
   for (const candidate of known) {
-    if (
-      operands.length < operandsMax &&
-      candidate !== fact &&
-      (isShown || !operands.some((other) => isSame(candidate, other)))
-    ) {
+    const isRepeated = () => operands.some((other) => isSame(candidate, other));
+    if (operands.length < operandsMax && candidate !== fact && (isShown || !isRepeated())) {
       operands.push(candidate);
     }
   }
@@ -112,10 +109,8 @@ function hasOtherUnit(fact: Fact, { operands, isRaw, formula }: Omit<Result, 'va
     operands.some((operand) =>
       isMoney(fact) ? !operand.units && operand.readings[0]?.includes('.') : isFactor(operand),
     );
-  return (
-    (operands.length > 1 && isRelabelled(fact, operands)) ||
-    (isRaw === true && !isConverted && isRivalUnit(fact.units, units))
-  );
+  const lacksConversion = () => isRaw === true && !isConverted && isRivalUnit(fact.units, units);
+  return (operands.length > 1 && isRelabelled(fact, operands)) || lacksConversion();
 }
 
 const isSame = (a: Fact, b: Fact) => (a.phrase ?? a.text) === (b.phrase ?? b.text);

@@ -69,6 +69,10 @@ function loadMonths() {
   return { numbers, pattern: new RegExp(`(?<!\\d)(?:${forms.join('|')})`, 'giu') };
 }
 
+/**
+ * A number in groups, such as `1 200,50` or `1'200`, or digits with points and commas, such as
+ * `1,200.50`.
+ */
 const numberPattern = /\d{1,3}(?:[ '’]\d{3})+(?:[.,]\d+)?(?!\d)|\d+(?:[.,]\d+)*/g;
 
 /** A capitalised word inside a sentence. */
@@ -200,7 +204,8 @@ function findHeaders(text: string): ReadonlyMap<number, Header | undefined> {
     const labels = cells.map(([cell]) => readHeader(cell));
     columns = isRow ? (columns ?? labels) : undefined;
     for (const [at, cell] of cells.entries()) {
-      if ((!isRow || (columns === labels && at === 0)) && (labels[at]?.scale ?? 1) > 1) caption = labels[at];
+      const mayBeCaption = !isRow || (columns === labels && at === 0);
+      if (mayBeCaption && (labels[at]?.scale ?? 1) > 1) caption = labels[at];
       for (const number of cell[0].matchAll(numberPattern)) {
         headers.set(index + cell.index + number.index, (columns && (labels[0] ?? columns[at])) ?? caption);
       }
@@ -220,13 +225,15 @@ function readHeader(label: string): Header | undefined {
   const bare = /^\s*(\p{L}+s|\p{Ll}{2})\s*$/u.exec(label)?.[1] ?? '';
   const units = findUnit(code ?? /\p{Sc}/u.exec(label)?.[0] ?? bracketed ?? bare)?.units;
   const [scale = 1] = findDeclaredScales(label);
-  return units || code || (bracketed && scale > 1) ? { text: label.trim(), units, code, scale } : undefined;
+  const statesUnit = units || code || (bracketed && scale > 1);
+  return statesUnit ? { text: label.trim(), units, code, scale } : undefined;
 }
 
 /** The scales that a text declares for all of its amounts, as in "(in thousands)", "£m" or "$000". */
 export function findDeclaredScales(text: string): readonly number[] {
   const named = [
     ...text.matchAll(
+      // Finds a long word that follows no number, or a short one after a currency, as in `€m`.
       /(?<![\d\p{L}][*_]*|\d[*_]*[ -])\p{L}{5,}|(?<=\p{Sc}['’ ]?|\b[A-Z]{3} )\p{L}{1,3}(?![\p{L}\d])/gu,
     ),
   ]
@@ -237,6 +244,7 @@ export function findDeclaredScales(text: string): readonly number[] {
       ),
     )
     .flatMap(([word]) => findScale(word) ?? []);
+  // Matches `000` or `000s` outside a number, or a currency in thousands, such as `TEUR` or `kUSD`.
   const hasThousands = /(?<![\d.,]|\d['’ ])000s?\b|\b[Tk](?:EUR|USD|CHF|€)/.test(text);
   return [...new Set([...named, ...(hasThousands ? [1e3] : [])])];
 }
@@ -256,20 +264,22 @@ function readAround(before: string, number: string, after: string) {
   /** Consumes the next word or two, if `find` knows them. */
   function take<T>(find: (word: string) => T | undefined, skippedMax = 0): T | undefined {
     for (let from = rest, skipped = 0; skipped <= skippedMax; skipped += 1) {
-      const [first = '', one = ''] = nextWord.exec(from) ?? [];
+      const [first = '', singleWord = ''] = nextWord.exec(from) ?? [];
       const [second = '', two = ''] = nextWord.exec(from.slice(first.length)) ?? [];
-      const length = two !== '' && find(one + two) !== undefined ? (first + second).length : first.length;
+      const length =
+        two !== '' && find(singleWord + two) !== undefined ? (first + second).length : first.length;
       let found: ReturnType<typeof find> | undefined;
-      if (length > first.length) found = find(one + two);
-      else if (one !== '') found = find(one);
+      if (length > first.length) found = find(singleWord + two);
+      else if (singleWord !== '') found = find(singleWord);
 
       from = from.slice(length);
       if (found !== undefined) rest = from;
       // A short word begins another phrase, as in "45 for years", and a plural is the thing that is counted.
-      if (found !== undefined || /^.{0,4}$|s$/u.test(one)) return found;
+      if (found !== undefined || /^.{0,4}$|s$/u.test(singleWord)) return found;
     }
     return undefined;
   }
+  // The word after the number, without a plural `s`: `day` in `3 days` and in `3-day`.
   const noun = /^[*_]*[ -](\p{L}+?)s?(?!\p{L})/u.exec(after)?.[1]?.toLowerCase();
   // "24 m" may be metres or millions, but "£24m" is not a length.
   const isAmbiguous = leading === undefined && /^ ?[mt](?!\p{L}| ?\p{Sc}| [A-Z]{3}| eur)/u.test(after);
@@ -315,11 +325,11 @@ function readAround(before: string, number: string, after: string) {
 
 /** The number words of one language are ordinary words of others, so outside English a unit of that language must follow. */
 function findSpelledNumbers(text: string) {
-  const words = [...text.matchAll(/[\p{L}\p{M}]+/gu)].map(({ 0: one, index }) => ({
-    one,
-    folded: fold(one),
+  const words = [...text.matchAll(/[\p{L}\p{M}]+/gu)].map(({ 0: word, index }) => ({
+    word,
+    folded: fold(word),
     index,
-    end: index + one.length,
+    end: index + word.length,
   }));
   const found: { at: number; text: string; value: number }[] = [];
   for (let first = 0; first < words.length; first += 1) {
@@ -331,7 +341,7 @@ function findSpelledNumbers(text: string) {
       const next = words[last + 1];
       const spelled = findSpelled(joined).find(
         ({ locale }) =>
-          locale === 'en' || (next?.index === words[last]!.end + 1 && isUnitIn(locale, next.one)),
+          locale === 'en' || (next?.index === words[last]!.end + 1 && isUnitIn(locale, next.word)),
       );
       if (spelled !== undefined) best = { last, value: spelled.value };
     }

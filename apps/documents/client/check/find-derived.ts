@@ -56,22 +56,23 @@ export function findDerived(
           .slice(Math.max(0, at - nearSentences), at + nearSentences)
           .flatMap((sentence) => sentence.claimed);
         const shown = [
-          ...near.filter(
-            (fact) => !open.has(fact) || derived.has(fact) || (claimed.includes(fact) && isFactor(fact)),
-          ),
+          ...near.filter((fact) => {
+            const isClaimedFactor = () => claimed.includes(fact) && isFactor(fact);
+            return !open.has(fact) || derived.has(fact) || isClaimedFactor();
+          }),
           ...asked,
         ];
-        const amounts = stated.filter(
-          ({ kind, text, form, units, noun, isInTable }) =>
-            kind === 'date' ||
-            (form !== 'day' && form !== 'group' && (units || noun || isInTable || text.length > 1)),
-        );
+        const amounts = stated.filter(({ kind, text, form, units, noun, isInTable }) => {
+          const isAmount =
+            form !== 'day' && form !== 'group' && (units || noun || isInTable || text.length > 1);
+          return kind === 'date' || isAmount;
+        });
+        const hasProse = /\p{L}{4}.* \p{L}{4}/u.test(claim);
+        const looksCalculated = amounts.length === 2 || hasOwnWords || claimed.length > 1 || !hasProse;
         const mayHide =
           isLateRound &&
           findNamesakes(fact, stated).length === 0 &&
-          (isPrecise ||
-            (!isCopy && amounts.length === 2) ||
-            (!isCopy && (hasOwnWords || claimed.length > 1 || !/\p{L}{4}.* \p{L}{4}/u.test(claim))));
+          (isPrecise || (!isCopy && looksCalculated));
         // The operands may be copied from a table in thousands, without its scale.
         const scales = [...new Set(stated.flatMap((fact) => (fact.scales?.includes(1) ? fact.scales : [])))];
         const scaled = {

@@ -106,7 +106,8 @@ function join(firsts: readonly Term[], seconds: readonly Term[], isStrict = true
           terms.push({ value: Math.abs(value), formula, operands, power, isRaw: true });
         }
       };
-      const [high, low] = a.value > b.value ? [a, b] : [b, a];
+      const high = a.value > b.value ? a : b;
+      const low = a.value > b.value ? b : a;
       const sumPower =
         a.power === b.power && isAddable(a, b) && !a.isMultiplier && !b.isMultiplier ? a.power : Number.NaN;
       add(a.value * b.value, `${a.formula} × ${b.formula}`, a.power + b.power);
@@ -177,10 +178,9 @@ export function* listSteps(
 function fitsUnit({ units }: Fact, { operands, formula }: Term): boolean {
   if (units?.[0]?.kind === '%') return formula.includes('÷');
   const theirs = operands.flatMap((operand) => [...(operand.units ?? []), ...(operand.per ?? [])]);
+  if (units === undefined || theirs.length === 0 || isSameUnit(units, theirs)) return true;
+  // An amount of energy may follow from a power, as kWh from kW.
   return (
-    units === undefined ||
-    theirs.length === 0 ||
-    isSameUnit(units, theirs) ||
-    (units[0]?.kind === 'energy' && isSameUnit(theirs, [{ kind: 'power', factor: 1e3 * units[0].factor }]))
+    units[0]?.kind === 'energy' && isSameUnit(theirs, [{ kind: 'power', factor: 1e3 * units[0].factor }])
   );
 }

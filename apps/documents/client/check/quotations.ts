@@ -1,6 +1,10 @@
 /** Checks an answer's quotations against the passages that it was written from. */
 import type { Excerpt } from '../passage.ts';
 
+/**
+ * Text in quotation marks of any language, or a line after `>`. An apostrophe as in `don't` is no
+ * quotation mark.
+ */
 const quotation =
   /"([^"\n]+)"|„([^“”\n]+)[“”]|“([^”\n]+)”|«([^»\n]+)»|「([^」\n]+)」|(?<![\p{L}\p{N}])['‘]((?:[^'‘’\n]|(?<=\p{L})['’](?=\p{L})){1,500})['’](?![\p{L}\p{N}])|^> ?(.+)$/gmu;
 const code = /```[\s\S]*?```|`[^`\n]*`/g;

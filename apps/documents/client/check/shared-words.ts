@@ -52,6 +52,7 @@ export function splitWords(text: string): readonly string[] {
     text
       .normalize('NFKC')
       .toLowerCase()
+      // A word is one Chinese character, or a run of other letters and digits.
       .match(/\p{sc=Han}|(?:(?!\p{sc=Han})[\p{L}\p{N}])+/gu) ?? []
   );
 }

@@ -33,7 +33,9 @@ export async function sendNoteRequests(
   requests: readonly (readonly [owner: string, NoteRequest])[],
 ): Promise<NotesResult> {
   const all = await Promise.all(
-    requests.map(async ([owner, one]) => [owner as Did, await sendNoteRequest(agent, owner, one)] as const),
+    requests.map(
+      async ([owner, request]) => [owner as Did, await sendNoteRequest(agent, owner, request)] as const,
+    ),
   );
   const replies = all.filter(([, reply]) => typeof reply === 'string' || !reply.isRefused);
   return {

@@ -22,7 +22,8 @@ export function fillBlockLabels(
     while (totals[passed]! < number) passed += 1;
     return row === 0 || passed > before;
   });
-  if (passed === 0 || labels.some((label, row) => startsGroup[row] !== (label !== ''))) {
+  const fitsGroups = (label: string, row: number) => (startsGroup[row] ? label !== '' : label === '');
+  if (passed === 0 || !labels.every(fitsGroups)) {
     return {
       rows,
       warning: `“${name}” is empty in ${emptyCount} of ${labels.length} rows. If its values also apply to the rows below them, a filter or grouping by it misses those rows.`,

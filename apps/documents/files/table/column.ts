@@ -221,7 +221,8 @@ function clearMissing(
   if (ownWord !== undefined) told.notes.push(countsAsMissing(name, ownWord));
   return cells.map((cell) => {
     const text = cell.trim();
-    return isMissing(cell) || text === ownWord || (isMissingWord(cell) && !kept.has(text)) ? '' : text;
+    const isEmpty = isMissing(cell) || text === ownWord || (isMissingWord(cell) && !kept.has(text));
+    return isEmpty ? '' : text;
   });
 }
 
@@ -306,6 +307,7 @@ function dateReader(
   } else if (/^\s*\d+\s*$/.test(probe[0]!)) {
     notes.push(`“${name}”: “${probe[0]!.trim()}” was read as a date.`);
   }
+  // A year from 2500 to 2699 belongs to the Buddhist calendar.
   const later = probe.find((cell) => /(?<!\d)2[56]\d\d(?!\d)/.test(toAsciiDigits(cell)));
   if (later !== undefined) {
     notes.push(`“${name}”: the years of “${later.trim()}” and its like were read as Buddhist, 543 ahead.`);
@@ -369,8 +371,8 @@ function numberReader(
   const read = (cell: string): number => readNumber(cell, mark);
   notes.push(...listAmbiguities(name, probe, read));
   const unit = [...numbers.units.keys()].find((sign) => sign !== '') ?? '';
-  const isGuessed =
-    unclear !== undefined && told.decimalMark === undefined && !(isMarkKnown && found === decimalMark);
+  const isMarkConfirmed = isMarkKnown && found === decimalMark;
+  const isGuessed = unclear !== undefined && told.decimalMark === undefined && !isMarkConfirmed;
   const doubt = isGuessed
     ? `“${name}”: “${unclear}” has two readings, and was read as ${read(unclear)}.`
     : undefined;

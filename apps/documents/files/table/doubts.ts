@@ -39,9 +39,8 @@ function signOfNone(values: readonly number[]): number | undefined {
   // Take the largest run of nines as the sentinel, because a smaller one such as `99` may be a real value.
   const sign = nines.reduce((far, value) => (Math.abs(value) > Math.abs(far) ? value : far), 0);
   if (nines.filter((value) => value === sign).length < 2) return undefined;
-  return values.every((value) => value === sign || !(Math.abs(value) > Math.abs(sign) / 3))
-    ? sign
-    : undefined;
+  const isClose = (value: number) => value !== sign && Math.abs(value) > Math.abs(sign) / 3;
+  return values.some(isClose) ? undefined : sign;
 }
 
 /** Matches amounts that are not plain numbers, such as `1.2M`, `<0.5` or `1:23:45`. */

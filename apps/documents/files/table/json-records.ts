@@ -20,6 +20,7 @@ const columnsMax = 1000;
 export function readJsonRecords(file: string): JsonRecords | { readonly refused: string } | null {
   // Comments above, and the fence that a chat puts around code.
   const text = file.replace(/^(?:\s*(?:\/\/|#|```).*\r?\n)+/, '').replace(/\n```\s*$/, '');
+  // The text must begin like a JSON object or array: `{"`, `{}`, or `[` followed by a value or `]`.
   if (!/^\s*(?:\{\s*["}]|\[\s*(?:["{[\]\d-]|true|false|null))/.test(text)) return null;
   const whole = parse(text);
   if (!('problem' in whole)) return recordsOf(whole.value);
@@ -43,6 +44,7 @@ export function readJsonRecords(file: string): JsonRecords | { readonly refused:
 
 /** Repairs stray commas and wrong quotes, but not a truncated file. Text like `[North],5` only looks like JSON. */
 function brokenOr(text: string, problem: string): JsonRecords | { refused: string } | null {
+  // The text begins and ends with matching brackets, which a comma may follow.
   const isWhole = /^\s*\[[\s\S]*\]\s*,?\s*$|^\s*\{[\s\S]*\}\s*,?\s*$/.test(text);
   const repaired = isWhole ? repair(text) : null;
   if (repaired !== null) {
@@ -51,6 +53,7 @@ function brokenOr(text: string, problem: string): JsonRecords | { refused: strin
       notes: [...repaired.notes, `The JSON was broken and has been repaired: ${problem}.`],
     };
   }
+  // The text begins like records: with `{"`, `[{`, `[[`, or a `[` alone on its line.
   return /^\s*(?:\{\s*"|\[\s*[[{]|\[\s*$)/.test(text.slice(0, 200)) || /^\s*\[\s*\n/.test(text)
     ? { refused: `is broken JSON: ${problem}` }
     : null;

@@ -57,7 +57,8 @@ export function unitBehind(values: readonly number[]): MomentUnit | undefined {
     values.every((value, at) => {
       const moment = value * ms + zero;
       const isNext = at === 0 || ms < dayMs || Math.abs(value - values[at - 1]!) <= 31;
-      return (ms === dayMs || Number.isInteger(value)) && moment >= firstMs && moment < lastMs && isNext;
+      const isInRange = moment >= firstMs && moment < lastMs;
+      return (ms === dayMs || Number.isInteger(value)) && isInRange && isNext;
     }),
   );
 }

@@ -61,7 +61,8 @@ export function keepRows(records: readonly Row[], init: RowsInit): Rows {
       break;
     }
     // In a single column of numbers or dates, a blank line is a missing value.
-    if (width > 1 ? record.every(isMissing) : frame.kinds[0] === 'text' && countFilled(record) === 0) {
+    const isBlankRow = width > 1 ? record.every(isMissing) : frame.kinds[0] === 'text' && countFilled(record) === 0;
+if (isBlankRow) {
       odd.blank += 1;
       continue;
     }
@@ -135,10 +136,11 @@ function endOfRows(
     hasQuantity(records[at]!, kinds) &&
     hasQuantity(records[at - 1] ?? [], kinds) &&
     isNote(records[first]!, width);
+  const isFootnote = (at: number) => isNote(records[at]!, width) && !isData(at);
   while (
     start > first &&
     end - start < belowMax &&
-    ((isNote(records[start - 1]!, width) && !isData(start - 1)) || isBalance(records[start - 1]!))
+    (isFootnote(start - 1) || isBalance(records[start - 1]!))
   ) {
     start -= 1;
   }
@@ -155,10 +157,8 @@ function endOfRows(
   // Footnotes follow a separator line, or have fewer cells than the data rows.
   const isApart = start > first && records.slice(start, end).some(isRule);
   const below = records.slice(start, end).filter((record) => !isRule(record));
-  if (
-    below.length === 0 ||
-    !(isApart || below.every((record) => record.length < width || isBalance(record)))
-  ) {
+  const areFooters = () => isApart || below.every((record) => record.length < width || isBalance(record));
+  if (below.length === 0 || !areFooters()) {
     return end;
   }
   notes.push(`${countOf(below.length, 'line')} below the table left out.`);

@@ -182,6 +182,7 @@ export function layOutTable(read: Records): Layout | undefined {
   const namedCount = delimiter === ',' && frame.first > frame.start ? records[frame.start]!.length : Infinity;
   const mayBeSplit = (record: readonly string[]) =>
     countFilled(record.slice(namedCount)) > 0 &&
+    // Finds a number such as `12,50` or `1.200,500`, whose comma may have been read as a delimiter.
     /(?:^|,)[^,\d]*\d+(?:\.\d{3})*,\d{2,3}(?!\d)/.test(record.join());
   if (names.length > namedCount && all.records.some(mayBeSplit)) {
     warnings.push(

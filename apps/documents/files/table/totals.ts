@@ -80,7 +80,8 @@ export function findTotals(columns: readonly Column[]): readonly number[] {
     const isSum = holds(numbers, row, part, proof) || holds(numbers, row, all, proof);
     // A total that is not the sum, because of rounding or hidden rows, still lacks the other labels of a row.
     const isLikeEarlier = isNamed && filledOf(row) < usual && found.some(({ isSure }) => isSure);
-    if (isSum || isLikeEarlier || (isCalled(row, totalWord) && (isLast || filledOf(row) < usual))) {
+    const looksLikeTotal = () => isCalled(row, totalWord) && (isLast || filledOf(row) < usual);
+    if (isSum || isLikeEarlier || looksLikeTotal()) {
       found.push({ row, isSure: isNamed || isLast });
       part.sums.fill(0);
       part.count = 0;
@@ -285,7 +286,8 @@ function isSummary(
     if (kind === 1 && cells.some(({ value, of }) => of.areWhole && !Number.isInteger(value))) return true;
     if (kind > 1 || cells.some(({ value, step }) => digitsOf(value, step) > 2)) told.add(kind);
   }
-  return told.size > 1 && (told.has(0) || told.has(1)) && other <= (rowCount - first) / 2;
+  const hasSumOrMean = told.has(0) || told.has(1);
+  return told.size > 1 && hasSumOrMean && other <= (rowCount - first) / 2;
 }
 
 /** Whether a row is a summary row: at least one of its numbers, and nearly all of them, equal these sums. */

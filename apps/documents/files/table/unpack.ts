@@ -55,7 +55,8 @@ function unzip(file: { readonly name: string; readonly bytes: Uint8Array }, byte
   const tables = entries.filter(({ name }) =>
     /\.(csv|tsv|tab|txt|json|jsonl|ndjson|xlsx|xls|ods)$/i.test(name),
   );
-  const [first] = tables.length > 0 ? tables : entries;
+  const candidates = tables.length > 0 ? tables : entries;
+  const [first] = candidates;
   if (first === undefined) throw new Error('the archive is empty');
   const others = entries.filter((entry) => entry !== first).map((entry) => entry.name);
   const notes =

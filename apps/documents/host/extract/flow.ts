@@ -19,7 +19,8 @@ export class Flow {
   #format: Format = {};
 
   write(text: string, format: Format = {}): void {
-    if (format.script !== this.#format.script || !format.isStruck !== !this.#format.isStruck) this.#endRun();
+    const changesStrike = Boolean(format.isStruck) !== Boolean(this.#format.isStruck);
+    if (format.script !== this.#format.script || changesStrike) this.#endRun();
     this.#format = format;
     this.#run += text;
   }

@@ -2,6 +2,7 @@
 
 const otherFormats =
   /\.(?:pdf|docx?|xls[xmb]?|pptx?|od[tsp]|zip|gz|epub|mbox|eml|mht|mhtml|x?html?|[ct]sv|png|jpe?g|gif)$/i;
+/** The first bytes of a PDF file, an RTF file or a mailbox in mbox format. */
 const otherStarts = /^(?:%PDF-|(?:\xef\xbb\xbf)?\s*\{\\rtf|From \S+ [^\n]*\d\d:\d\d)/;
 const byteOrderMark = /^(?:\xff\xfe|\xfe\xff)/;
 

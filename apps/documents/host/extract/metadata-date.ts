@@ -16,6 +16,7 @@ const templateTimes = [
 export function readMetadataDate(...times: readonly (string | undefined)[]): Date | undefined {
   const [, year, month, day, hour, minute] =
     times
+      // Matches a PDF date such as `D:202401310930`, or an ISO date such as `2024-01-31T09:30`.
       .map((time) => /^(?:D:)?(\d{4})-?(\d\d)-?(\d\d)(?:T?(\d\d):?(\d\d))?/.exec(time ?? ''))
       .find(Boolean) ?? [];
   const date = `${year}-${month}-${day}`;

@@ -229,6 +229,7 @@ export async function readContent(
 
 /** A page that is not in Unicode usually names its encoding, which is surer than a guess. */
 function decodeDeclared(head: string, bytes: Buffer): string | undefined {
+  // Captures the name in `<meta charset="windows-1252">`, unless it is a form of UTF.
   const name = /<meta[^<>]*charset=["']?((?!utf)[\w-]+)/i.exec(head)?.[1];
   return name !== undefined && !isUtf8(bytes) && iconv.encodingExists(name)
     ? iconv.decode(bytes, name.replace(/^iso-8859-1$/i, 'cp1252'))

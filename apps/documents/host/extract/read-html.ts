@@ -37,8 +37,10 @@ export function readHtml(markup: string, reading: Reading, kind: 'html' | 'xhtml
       for (const child of nodes) visit(child, inner, isPreformatted || name === 'pre');
     };
     const replacement = writeControl(node);
-    if (name === 'img' && !(Number.parseInt(attributes.width ?? '', 10) < pictureWidthMin)) {
-      reading.pictures.add('pictures');
+    if (name === 'img') {
+      // An image without a width does not count as small.
+      const isSmall = Number.parseInt(attributes.width ?? '', 10) < pictureWidthMin;
+      if (!isSmall) reading.pictures.add('pictures');
     }
     if (replacement !== undefined) {
       flow.write(replacement, inner);

@@ -67,9 +67,10 @@ function turnUpright(lines: readonly Word[][]): Word[][] {
   const angles = lines
     .filter((line) => line.length > 2)
     .map((line) => {
-      const [first, last] = /[\u0590-\u08ff]/.test(line[0]!.text)
-        ? [line.at(-1)!, line[0]!]
-        : [line[0]!, line.at(-1)!];
+      // The range holds Hebrew, Arabic and the other scripts that run from right to left.
+      const isRightToLeft = /[\u0590-\u08ff]/.test(line[0]!.text);
+      const first = isRightToLeft ? line.at(-1)! : line[0]!;
+      const last = isRightToLeft ? line[0]! : line.at(-1)!;
       const angle = Math.atan2(
         last.y + last.height / 2 - first.y - first.height / 2,
         last.x + last.width / 2 - first.x - first.width / 2,
@@ -84,8 +85,9 @@ function turnUpright(lines: readonly Word[][]): Word[][] {
     line.map((word) => {
       const x = word.x + word.width / 2;
       const y = word.y + word.height / 2;
-      const [width, height] =
-        Math.abs(sin) > Math.abs(cos) ? [word.height, word.width] : [word.width, word.height];
+      const isSideways = Math.abs(sin) > Math.abs(cos);
+      const width = isSideways ? word.height : word.width;
+      const height = isSideways ? word.width : word.height;
       return { ...word, width, height, x: x * cos + y * sin - width / 2, y: y * cos - x * sin - height / 2 };
     }),
   );

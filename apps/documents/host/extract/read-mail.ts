@@ -69,6 +69,8 @@ export async function readEml(bytes: Buffer, reading: Reading): Promise<Content>
 export function readMbox(bytes: Buffer): Content {
   const messages = bytes
     .toString('latin1')
+    // Each message begins with a line such as `From ann@example.com Mon Jan 1 09:30:00 2024`, and then a
+    // header.
     .split(/^From \S+ [^\n]*\d\d:\d\d[^\n]*\n(?=[!-9;-~]+:)/m)
     .filter((message) => message.trim() !== '');
   const { messagesMax } = extractionLimits;

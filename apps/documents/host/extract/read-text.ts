@@ -37,7 +37,8 @@ export function readText(text: string, isMarkdown = false): Content {
     if (level !== undefined || line.trim() === '') flush();
     if (level !== undefined) blocks.push({ line: at + 1, level, text: line });
     else if (line.trim() !== '') lines.push({ line: at + 1, text: line });
-    if (line.length > wrappedCharsMax && !(isMarkup && line.includes('|'))) flush();
+    const isTableRow = isMarkup && line.includes('|');
+    if (line.length > wrappedCharsMax && !isTableRow) flush();
   }
   const day = /^date: *["']?(\d{4}-\d\d-\d\d)/m.exec(frontMatter)?.[1];
   return { blocks, title: /^title: *["']?(.*?)["']?\r?$/m.exec(frontMatter)?.[1], date: new Date(day ?? '') };

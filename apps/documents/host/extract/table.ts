@@ -53,10 +53,12 @@ export function buildTable(rows: readonly (readonly Cell[])[]): Block[] {
       const count = Math.max(1, Math.min(columnSpan || 1, columnsMax - cells.length));
       for (let column = 0; column < count; column++) {
         coveredUntil[cells.length] = at + rowSpan;
-        if (column > 0) spanned.add(cells.length);
-
-        if (column > 0) cells.push('');
-        else cells.push(isMergedUp && text === '' ? fromAbove() : text);
+        if (column > 0) {
+          spanned.add(cells.length);
+          cells.push('');
+        } else {
+          cells.push(isMergedUp && text === '' ? fromAbove() : text);
+        }
       }
     }
     skipCovered();
@@ -111,9 +113,10 @@ export function arrangeRows(all: readonly GridRow[]): Block[] {
       (section.length > 1 || (section.length === 1 && countFilled(section[0]!) < countFilled(row))) &&
       countFilled(all[at - 1]!) === 0 &&
       countFilled(section.at(-1)!) > 1;
-    const [next, below] = isAfterGap
+    const rowsAfterGap = isAfterGap
       ? all.slice(at, at + 6).filter((gridRow) => countFilled(gridRow) > 1)
       : [];
+    const [next, below] = rowsAfterGap;
     const hasNewNames =
       next !== undefined && !next.cells.some(isAmount) && below?.cells.some(isNumeric) === true;
     if (hasNewNames) sections.push([row]);

@@ -25,7 +25,8 @@ const inScope = '(?2 IS NULL OR document IN (SELECT value FROM json_each(?2)))';
 const toJson = (scope: Scope) => (scope === undefined ? null : JSON.stringify(scope));
 
 export function scopeOf({ db }: PassageIndex, filter: DocumentFilter): Scope {
-  if ((filter.path ?? filter.since ?? filter.until) === undefined) return undefined;
+  const isUnfiltered = (filter.path ?? filter.since ?? filter.until) === undefined;
+  if (isUnfiltered) return undefined;
   return db
     .all<{ id: number; file: string; date: string | null }>('SELECT id, file, date FROM documents')
     .filter(({ file, date }) => matchesFilter({ file, date: date ?? undefined }, filter))

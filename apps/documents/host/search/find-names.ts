@@ -11,6 +11,7 @@ const part = new RegExp(String.raw`(?<![\p{L}\p{N}])${run}`, 'gu');
 
 /** Each occurrence of a name. A joined name is returned whole and in its parts. */
 export function findNames(text: string): readonly string[] {
+  // Finds the words in lower case, except parts of addresses and paths such as `ann@example.com`.
   const lowerCase = new Set(text.match(/(?<![\p{L}@./])\p{Ll}+(?![\p{L}@]|\.\p{L})/gu));
   const isOrdinary = (word: string) => weightOf(word.toLowerCase()) < 1 || lowerCase.has(word.toLowerCase());
   return (

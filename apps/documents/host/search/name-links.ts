@@ -50,7 +50,8 @@ function isLabel({ db }: PassageIndex, name: string): boolean {
         findUses(line, form).map(([before, after]) => {
           const isHeader = isRow(line) && !isRow(lines[at - 1]) && isRow(lines[at + 1]);
           const isBesideNumber = /\d $/.test(before) || /^:? [-−]?\d/.test(after);
-          return isHeader || (isOneWord && (fillsColumn || isBesideNumber || form !== name));
+          const looksLikeLabel = fillsColumn || isBesideNumber || form !== name;
+          return isHeader || (isOneWord && looksLikeLabel);
         }),
       ),
     );

@@ -11,8 +11,8 @@ export class RecentSearches<Result> {
   reuse(db: Database, request: unknown, search: () => Promise<Result>): Promise<Result> {
     const key = JSON.stringify([db.count('SELECT total_changes()'), request]);
     const atMs = performance.now();
-    for (const [old, one] of this.#kept) {
-      if (atMs - one.atMs > keptMs || this.#kept.size > keptMax) this.#kept.delete(old);
+    for (const [old, keptSearch] of this.#kept) {
+      if (atMs - keptSearch.atMs > keptMs || this.#kept.size > keptMax) this.#kept.delete(old);
     }
     const result = this.#kept.get(key)?.result ?? search();
     if (!this.#kept.delete(key)) this.#kept.set(key, { result, atMs });

@@ -58,15 +58,14 @@ export async function searchReferences(
   const keys = listKeys(index, about, serial);
   const terms = weighTerms(index, about.subject);
   const vector = await embed(about.subject);
-  const [ofSubject, ofTitle] = [terms, titles.flat()].map((some) => matchRarest(index, some, scope));
+  const ofSubject = matchRarest(index, terms, scope);
+  const ofTitle = matchRarest(index, titles.flat(), scope);
   const ofKeys = keys.map(({ match }) => match).join(' OR ');
   const nominate = (match: string) => findByWords(index, match, scope, candidatesMax);
-  const single = new Map(
-    [...new Set([ofKeys, ofTitle!, ofSubject!])].map((terms) => [terms, nominate(terms)]),
-  );
+  const single = new Map([...new Set([ofKeys, ofTitle, ofSubject])].map((terms) => [terms, nominate(terms)]));
   // A search that found fewer than its limit has every passage of a narrower one.
   const isCut = (match: string) => single.get(match)!.length >= candidatesMax;
-  const both = [ofKeys, ofTitle!].filter((match) => isCut(match) && isCut(ofSubject!));
+  const both = [ofKeys, ofTitle].filter((match) => isCut(match) && isCut(ofSubject));
   const nominated = [
     ...single.values(),
     ...both.map((match) => nominate(`(${match}) AND (${ofSubject})`)),
@@ -219,10 +218,12 @@ function listKeys(
   );
   const codes = (
     `${start}\n${basename(file, extname(file))}\n${subject}`.match(
+      // Finds words that may be codes, such as `INV-2024/17` or `ISO 9001`.
       /(?:\b\p{Lu}{2,} )?[\p{L}\d]+(?:[-/][\p{L}\d]+)*/gu,
     ) ?? []
   ).filter(
     (word) =>
+      // A code has a capital and a digit, five digits in a row, or a form such as `24/001` or `2024-17`.
       /\p{Lu}.*\d|\d.*\p{Lu}|\d{5}|\d{2}\/\d{3}|\d{4}[-/]\d{2,4}$/u.test(word) &&
       word.length >= 4 &&
       !dates.some(({ text }) => text === word) &&

@@ -33,6 +33,10 @@ const scaleMax = 9;
 const labelsMax = 5_000;
 const labelCharsMax = 60;
 const plainDecimal = /^-?(?:0|[1-9]\d*)(?:\.\d+)?$/;
+/**
+ * An ISO date with an optional time, such as `2024-01-28 09:30:00`. Days end at 28, so that every match
+ * exists.
+ */
 const plainMoment =
   /^\d{4}-(?:0[1-9]|1[0-2])-(?:0[1-9]|1\d|2[0-8])(?:[T ](?:[01]\d|2[0-3]):[0-5]\d:[0-5]\d(?:\.\d{1,6})?)?$/;
 

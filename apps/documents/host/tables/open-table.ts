@@ -59,9 +59,10 @@ export function readSheets(bytes: Buffer): readonly Records[] {
 }
 
 export function chooseTable(found: readonly Records[], wanted: string | undefined): OpenTable {
-  const [, base = wanted, count = '1'] = found.some(({ sheet }) => sheet === wanted)
-    ? []
-    : (/^(.*?) ?#(\d+)$/.exec(wanted ?? '') ?? []);
+  const isSheetName = found.some(({ sheet }) => sheet === wanted);
+  // `Sales #2` names the second table of the sheet `Sales`.
+  const numbered = isSheetName ? null : /^(.*?) ?#(\d+)$/.exec(wanted ?? '');
+  const [, base = wanted, count = '1'] = numbered ?? [];
   const isWanted = ({ sheet, records }: Records) =>
     base === undefined
       ? records.filter((row) => row.some(Boolean)).length > 1

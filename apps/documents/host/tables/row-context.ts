@@ -68,14 +68,19 @@ function findSections(
 ): readonly string[] {
   const totalPlaces = new Set(totals.numbers.map((number) => number - offset - 1));
   const filledAt = (at: number) => countFilled(records[at] ?? []);
-  const isHeading = (at: number) =>
-    filledAt(at) === 1 &&
-    /\p{L}{2}/u.test(labelOf(records[at]!)) &&
-    (filledAt(at + 1) || filledAt(at + 2)) > 1 &&
-    (at === frame.first ||
+  const isHeading = (at: number) => {
+    const startsSection = () =>
+      at === frame.first ||
       filledAt(at - 1) === 0 ||
       totalPlaces.has(at - 1) ||
-      columns.length >= wideColumnsMin);
+      columns.length >= wideColumnsMin;
+    return (
+      filledAt(at) === 1 &&
+      /\p{L}{2}/u.test(labelOf(records[at]!)) &&
+      (filledAt(at + 1) || filledAt(at + 2)) > 1 &&
+      startsSection()
+    );
+  };
   const amount = columns.find(({ column }) => column.type === 'number');
   const { form, values } = amount?.column ?? {};
   const headings: string[] = [];

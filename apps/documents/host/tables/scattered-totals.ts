@@ -80,7 +80,8 @@ function listSumsOfRest(columns: readonly Amounts[]): readonly Candidate[] {
   const { values } = columns[0]!;
   const all = values.reduce((a, b) => a + b, 0);
   const largest = values.reduce((a, b) => Math.max(a, b), 0);
-  if (values.length < 3 || !(all > 0 && all < (limits.levels + 2) * largest)) return [];
+  const isPlausible = all > 0 && all < (limits.levels + 2) * largest;
+  if (values.length < 3 || !isPlausible) return [];
   const [total, ...rest] = sortRows(values) as [number, ...number[]];
   return [undefined, ...rest.slice(0, limits.omitted)].flatMap((omitted) => {
     const ratio = (all - largest - (omitted === undefined ? 0 : values[omitted]!)) / largest;

@@ -48,16 +48,18 @@ export function createFormCheck({
         .filter((intention) => intention.agent !== self)
         .flatMap((intention) => intention.about),
     );
-    return listReviewable(view).filter(
-      (contribution) =>
-        contribution.acceptedBy.length === 0 &&
-        contribution.changeWantedBy.length === 0 &&
+    return listReviewable(view).filter((contribution) => {
+      const hasNoVerdict = contribution.acceptedBy.length === 0 && contribution.changeWantedBy.length === 0;
+      const isLeftToMembers = contribution.fault !== undefined || !view.isReviewRequired;
+      return (
+        hasNoVerdict &&
         contribution.author !== self &&
         !reviewed.has(contribution.id) &&
         !underReview.has(contribution.id) &&
         !isDoubtedBy(view, contribution.id, self) &&
-        (contribution.fault !== undefined || !view.isReviewRequired),
-    );
+        isLeftToMembers
+      );
+    });
   }
 
   async function check(): Promise<void> {

@@ -133,9 +133,11 @@ export async function followClues<One extends Holder>(
         return parts.ask(holder, [...facts], round.length);
       }),
     );
-    for (const [at, one] of round.entries()) {
-      if (!add(replies[at]!, one.clue, Math.min(1, one.score / bestScore) ** inheritedExponent)) {
-        cut.push(one);
+    for (const [at, roundEntry] of round.entries()) {
+      if (
+        !add(replies[at]!, roundEntry.clue, Math.min(1, roundEntry.score / bestScore) ** inheritedExponent)
+      ) {
+        cut.push(roundEntry);
       }
     }
     fruitless.push(...round.filter((_, at) => replies[at]!.length === 0));

@@ -121,7 +121,8 @@ export function isPoolable({
   conversation,
 }: AskInit): boolean {
   const isPrivate = label ?? conversation?.some(({ privateOwners }) => privateOwners);
-  return !(isTrial || each || folders || on || files.length > 0 || signal?.aborted || isPrivate);
+  const isSpecial = isTrial || each || folders || on || files.length > 0 || signal?.aborted || isPrivate;
+  return !isSpecial;
 }
 
 /** The bidders with notes. After a broadcast with a shortlist, also the agents with notes that did not bid. */
@@ -245,7 +246,8 @@ function createCalls(run: PoolingRun, offers: readonly JobOffer[], brief: TeamBr
       return clues.length === 0 ? scores : clues.map((clue) => scores[shown.indexOf(clue)] ?? 0);
     } catch (error) {
       // An agent that is offline or has no notes is no holder.
-      if (!(error instanceof AmpError && error.facts.outcome === 'not-started')) {
+      const hasNotStarted = error instanceof AmpError && error.facts.outcome === 'not-started';
+      if (!hasNotStarted) {
         fail(holder, errorTextOf(error));
       }
       return [];

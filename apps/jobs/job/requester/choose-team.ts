@@ -77,7 +77,8 @@ export function checkTeamOptions(
   ) {
     refuse(`The number of voters must be a whole number from 2 to ${teamSizeMax}, or "auto".`);
   }
-  if (isByzantine === true && (vote === 'auto' || (vote !== undefined && each !== undefined))) {
+  const isNotOneFixedVote = vote === 'auto' || (vote !== undefined && each !== undefined);
+  if (isByzantine === true && isNotOneFixedVote) {
     refuse('A Byzantine vote needs a fixed number of voters and a single question.');
   }
   if (options !== undefined) {
@@ -146,7 +147,8 @@ export async function chooseTeam(
     (bid.provides !== undefined && parts.some(({ requires }) => requires.length > 0));
   const wanted = (await listBids(agent, init, isWhole || running ? [] : bidders)).filter(isWanted);
   const { ranked, voting = running?.team?.voting } = await rankBids(agent, init, wanted, bidders);
-  const count = (init.only ?? init.each ?? init.vote) === undefined ? shortlistCount : teamSizeMax;
+  const isOpenChoice = (init.only ?? init.each ?? init.vote) === undefined;
+  const count = isOpenChoice ? shortlistCount : teamSizeMax;
   const bids = [...(running?.team?.bids ?? ranked.slice(0, count))];
   const offers = [
     ...new Set([
@@ -184,7 +186,8 @@ export async function findOtherSources(
 ): Promise<'open' | 'private' | undefined> {
   const agents = offers.filter((offer) => !isPassageOffer(offer));
   const isOnlyCode = agents.length > 0 && agents.every(({ isPlain, isCoder }) => isPlain && !isCoder);
-  if (!isOnlyCode || (init.only ?? init.needs ?? init.files?.[0]) !== undefined) return undefined;
+  const hasConstraints = (init.only ?? init.needs ?? init.files?.[0]) !== undefined;
+  if (!isOnlyCode || hasConstraints) return undefined;
 
   const { passages, followed, privateOwners = [] } = await retrieve();
   if (privateOwners.length > 0) return 'private';

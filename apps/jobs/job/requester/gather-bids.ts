@@ -34,7 +34,8 @@ export async function gatherBids(
   init: AskInit,
   { id, missing, retrieve }: Pick<Run, 'id' | 'missing'> & { readonly retrieve: Retrieve },
 ): Promise<readonly JobOffer[] | undefined> {
-  if ((init.needs ?? init.confidenceMin ?? init.models) !== undefined) return undefined;
+  const hasConstraints = (init.needs ?? init.confidenceMin ?? init.models) !== undefined;
+  if (hasConstraints) return undefined;
   const bidders = await listBidders(agent, init);
   if (bidders === undefined || bidders.length === 0) return undefined;
   const standing = bidders.map(({ bid }) => (init.files?.length ? undefined : readStandingBid(bid!.labels)));
@@ -82,10 +83,10 @@ export async function gatherBids(
 
 async function listBidders(agent: Agent, { only }: AskInit): Promise<readonly AttachedAgent[] | undefined> {
   const { items, explain } = await agent.directory.read('agents', (query) => query('agents'), listAgeMsMax);
-  const others = (items as readonly AttachedAgent[]).filter(
-    ({ did, name, isOnline }) =>
-      isOnline && did !== agent.did && (only !== undefined || isSameEnvironment(agent, { name })),
-  );
+  const others = (items as readonly AttachedAgent[]).filter(({ did, name, isOnline }) => {
+    const isEligible = () => only !== undefined || isSameEnvironment(agent, { name });
+    return isOnline && did !== agent.did && isEligible();
+  });
   const bidders = others.filter(({ did, bid }) => bid !== undefined && (only?.includes(did) ?? true));
   if (only !== undefined) return bidders.length === new Set(only).size ? onePerAgent(bidders) : undefined;
   // The bare passages that an owner offers are of no use once an LLM agent bids.

@@ -135,7 +135,7 @@ export function createJobBudget(
   }
 
   async function recount(space: Space, before: JobSpending['by']): Promise<void> {
-    outside = new Map(before.map(({ agent: one, ...spent }) => [one, spent]));
+    outside = new Map(before.map(({ agent: spender, ...spent }) => [spender, spent]));
     const awaited = new Set(space.members().filter((did) => did !== agent.did));
     const done = Promise.withResolvers<void>();
     const stop = agent.on('message', (message) => {
@@ -163,7 +163,7 @@ export function createJobBudget(
       outside.set(from, addSpending(outside.get(from) ?? {}, spent));
       noteSpent(from, spent);
     },
-    spentOutside: () => [...outside].map(([one, spent]) => ({ agent: one, ...spent })),
+    spentOutside: () => [...outside].map(([spender, spent]) => ({ agent: spender, ...spent })),
     serve(space) {
       const stop = agent.on('message', (message) => {
         if (message.type !== 'progress' || message.to !== agent.did || message.space !== space) return;
@@ -186,10 +186,10 @@ export function createJobBudget(
     },
     spent() {
       const all = new Map(reports);
-      for (const [one, spent] of [...unsettled.values(), ...running]) {
-        if (Object.keys(spent).length > 0) all.set(one, addSpending(all.get(one) ?? {}, spent));
+      for (const [spender, spent] of [...unsettled.values(), ...running]) {
+        if (Object.keys(spent).length > 0) all.set(spender, addSpending(all.get(spender) ?? {}, spent));
       }
-      const by = [...all].map(([one, spent]) => ({ agent: one, ...spent }));
+      const by = [...all].map(([spender, spent]) => ({ agent: spender, ...spent }));
       return { ...[...all.values()].reduce(addSpending, {}), by };
     },
   };

@@ -88,9 +88,10 @@ export function contextOf(init: AskInit): Record<string, unknown> | undefined {
 
 export function broadcastRest(init: AskInit) {
   const context = contextOf(init);
+  const hasMarks = (init.needs ?? init.baseCommit ?? init.on) !== undefined;
   return {
     job: true,
-    ...((init.needs ?? init.baseCommit ?? init.on) !== undefined && { ext: marksOf(init) }),
+    ...(hasMarks && { ext: marksOf(init) }),
     ...(init.isPrivate === true ? { private: true } : {}),
     ...(context && { context }),
     ...(init.files === undefined ? {} : { attachments: [...init.files] }),

@@ -109,7 +109,8 @@ export function createModelCalls(parts: ModelCallsComponents): ModelCalls {
       }
     }
     // If any model failed with a temporary error, throw that one, so that the caller retries.
-    throw errors.find((error) => !(error instanceof AmpError && error.facts.isFinal)) ?? errors[0];
+    const isFinal = (error: unknown) => error instanceof AmpError && error.facts.isFinal;
+    throw errors.find((error) => !isFinal(error)) ?? errors[0];
   }
 
   /** Fits the prompt to the server's real window, and shortens it further if the server still cuts it. */
@@ -129,7 +130,8 @@ export function createModelCalls(parts: ModelCallsComponents): ModelCalls {
         const answer = await callOne({ ...model, window }, wanted, callContext);
         return attempt === 1 ? answer : { ...answer, isShortened: true };
       } catch (error) {
-        if (!(error instanceof AmpError && error.facts.isPromptCut) || attempt === fitAttemptsMax) {
+        const isPromptCut = error instanceof AmpError && error.facts.isPromptCut;
+        if (!isPromptCut || attempt === fitAttemptsMax) {
           throw error;
         }
         parts.onProblem(`sends a shorter prompt: ${error.what}`);

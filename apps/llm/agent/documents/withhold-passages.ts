@@ -48,7 +48,7 @@ export function withholdPassages<Init extends Guarded>(init: Init): Init {
 
 function removeCopies(text: string, passages: Iterable<string>): string {
   const matches = [...text.matchAll(word)];
-  const words = matches.map(([one]) => one.toLowerCase());
+  const words = matches.map(([matched]) => matched.toLowerCase());
   const isCopied = words.map(() => false);
   for (const passage of passages) {
     const own = passage.match(word)?.map((token) => token.toLowerCase()) ?? [];

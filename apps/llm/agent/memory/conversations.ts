@@ -31,7 +31,7 @@ export function openConversations(
   function readRecent(shelf: AgentMemoryStore) {
     const { text = '', atMs = 0 } = shelf.all('summary').get('own') ?? {};
     const recent = oldestFirst(shelf)
-      .map(([, one]) => one)
+      .map(([, conversation]) => conversation)
       .filter((conversation) => conversation.atMs > atMs);
     return { summary: { label: 'summary of your earlier conversations', text }, recent };
   }
@@ -46,7 +46,7 @@ export function openConversations(
     ({ query }, { callContext }) => {
       const texts = oldestFirst(storeOf(callContext))
         .reverse()
-        .map(([, one]) => tell(one, Infinity));
+        .map(([, conversation]) => tell(conversation, Infinity));
       return findWords(query, texts).join('\n\n') || 'Nothing was found.';
     },
   );

@@ -76,11 +76,11 @@ export function createAskEach(member: Member, notebook: Notebook): DocumentTool<
         left -= countTokens(labelOf(source) + source.text) + 8;
         return left >= 0;
       });
-      for (const [at, one] of found.entries()) {
-        const { by, owner, file, place } = one;
+      for (const [at, foundEntry] of found.entries()) {
+        const { by, owner, file, place } = foundEntry;
         const key = digestJson([question, owner, place]);
         const isSeen = at < sources.length || notebook.cut[key] === null;
-        notebook.cut[key] = isSeen ? null : { by, owner, file, digest: digestSource(one) };
+        notebook.cut[key] = isSeen ? null : { by, owner, file, digest: digestSource(foundEntry) };
       }
       const { readCount, unread } = measureBatch(member, batch);
       const cut = `Only ${sources.length} of ${found.length} results for “${oneLine(question, 100)}” fitted into the LLM’s context window.`;

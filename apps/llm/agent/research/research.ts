@@ -53,7 +53,8 @@ export async function canResearch(member: Member): Promise<boolean> {
   const { research, vote, each, isFrugal } = teamOf(member);
   const { models, documents } = member.init;
   const hasMaterial = research !== undefined || listAttachedTables(member).length > 0;
-  if (!hasMaterial || (vote ?? each ?? isFrugal) !== undefined || documents?.share === 'answers') {
+  const hasOtherMethod = (vote ?? each ?? isFrugal) !== undefined;
+  if (!hasMaterial || hasOtherMethod || documents?.share === 'answers') {
     return false;
   }
   const able = models

@@ -73,6 +73,7 @@ function mayQuery(member: Member): boolean {
 /** An LLM may put its statement into a code block, or explain it afterwards. */
 function readStatement(reply: string): string | undefined {
   const code = /```\w*\n(.*?)```/s.exec(reply)?.[1] ?? reply;
+  // Captures the first statement, which begins with `SELECT` or `WITH name AS`, without its semicolon.
   return /^\s*((?:SELECT\s|WITH\s+\w+\s+AS\b).*?)(?:;\s*\n|;?\s*$)/is.exec(code)?.[1];
 }
 

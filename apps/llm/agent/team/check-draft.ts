@@ -70,7 +70,7 @@ export async function checkDraft(member: Member, draft: string, material: Materi
   // With attachments or a split plan, the LLM may compute and conclude things that no text states.
   const isDirect = plan?.action === 'answer' || plan?.action === 'gather';
   const isChecked = files.length === 0 && isDirect;
-  // With tables it has tools for that, so its numbers are checked. It need not cite a file that it has read whole.
+  // With tables, the LLM computes by tools, so its numbers are checked. It need not cite a file that it has read whole.
   const isFromTables =
     isDirect &&
     needsCitations &&
@@ -194,6 +194,7 @@ function hasNewNumber(text: string, question: string, faults: readonly CitationF
 
 /** Whether a text is about our rules instead of the request: it has their words, and no number or name of a source. */
 async function repeatsRules(member: Member, text: string, known: readonly string[]): Promise<boolean> {
+  // Finds capitalized words inside a sentence, such as `Paris` in `lives in Paris`.
   const names = text.match(/(?<=\p{Ll},? \**)\p{Lu}\p{Ll}+/gu) ?? [];
   if (
     /\d/.test(withoutCitations(text)) ||
@@ -202,12 +203,12 @@ async function repeatsRules(member: Member, text: string, known: readonly string
     return false;
   }
   const rules = [await describeResearch(member), researchRules, ...Object.values(repairRequest)];
-  const [all, own, unknown] = [[], known, [...known, ...rules]].map(
-    (texts) => listOwnWords(text, texts).length,
-  );
-  const ofRules = own! - unknown!;
-  const ofSources = all! - own!;
-  return ofRules >= Math.max(echo.wordsMin, echo.shareMin * all!, 2 * ofSources);
+  const all = listOwnWords(text, []).length;
+  const own = listOwnWords(text, known).length;
+  const unknown = listOwnWords(text, [...known, ...rules]).length;
+  const ofRules = own - unknown;
+  const ofSources = all - own;
+  return ofRules >= Math.max(echo.wordsMin, echo.shareMin * all, 2 * ofSources);
 }
 
 /** Whether a repaired text is a reply to the request for the repair, rather than a new answer. */
@@ -231,6 +232,7 @@ function checkOperands(
   const { by, owner, text } = sources[at]!;
   if (by !== calculationAuthor || owner !== undefined) return [];
   const claims = checkCitations(
+    // Separates the operands of the calculation. The hyphens of a date such as `2024-01-31` stay.
     text.slice(0, text.lastIndexOf('=')).replaceAll(/(?<!\d{4}|\d{4}-\d\d)-|[+()]/g, ' ; '),
     {
       sources: sources.slice(0, at).map(verifiedTextOf),

@@ -118,7 +118,7 @@ export function holdFacts(loop: AgentLoop, init: ModelAgentInit) {
               text: clues.map((text, at) => `F${at + 1}: ${text}`).join('\n'),
             },
           ];
-    // One call serves one kind of source.
+    // One LLM call handles either passages or offered facts. The kind with the better top score is chosen.
     const isFromFolder = (passages[0]?.score ?? -1) >= (offered[0]?.score ?? 0);
     const { blocks, form } = isFromFolder
       ? stateClaims(

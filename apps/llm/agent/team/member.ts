@@ -81,7 +81,8 @@ export async function think<T>(
         member.job.onProblem,
       );
     } catch (error) {
-      if (!(error instanceof AmpError && error.facts.isAskers === true)) throw error;
+      const isCausedByAsker = error instanceof AmpError && error.facts.isAskers === true;
+      if (!isCausedByAsker) throw error;
       // The journal lets the next grant continue where this one ran out.
       if (grantCount >= furtherGrantsMax) {
         throw new BudgetUsedUp(`its share for the next call, in ${error.facts.figures}`);

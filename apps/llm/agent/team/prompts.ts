@@ -77,6 +77,7 @@ export async function listHistory(member: Member): Promise<ModelRequest['history
 /** An earlier answer's citation numbers would be confused with those of this job. Code is left unchanged. */
 function withoutCitations(answer: string): string {
   if (!answer.includes('\nSources: [1] ')) return answer;
+  // Removes citations such as ` [1][2]`. Code and links such as `[1](url)` stay.
   return answer.replaceAll(/(```[\s\S]*?```|`[^`\n]*`)| (?:\[\d+\])+(?!\()/g, (_, code = '') => code);
 }
 

@@ -22,10 +22,10 @@ export function createDraftSender({ job }: Member, isRenumbered: () => boolean):
     const lines = text.trimStart().split('\n');
     const end = lines.findIndex((line, at) => {
       const start = line.replace(/^\W*/, '');
-      return controlWords.some(
-        (word) =>
-          start.startsWith(word) || (at === lines.length - 1 && start !== '' && word.startsWith(start)),
-      );
+      return controlWords.some((word) => {
+        const mayBeUnfinished = at === lines.length - 1 && start !== '' && word.startsWith(start);
+        return start.startsWith(word) || mayBeUnfinished;
+      });
     });
     const visible = lines
       .slice(0, end < 0 ? undefined : end)

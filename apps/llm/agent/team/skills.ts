@@ -77,7 +77,8 @@ export function listFittingSkills(member: Member): Promise<readonly FoundTool[]>
 
 async function findFitting(member: Member): Promise<readonly FoundTool[]> {
   const { each, vote, voting, isFrugal } = teamOf(member);
-  if ((each ?? vote ?? voting ?? isFrugal) !== undefined) return [];
+  const hasOtherMethod = (each ?? vote ?? voting ?? isFrugal) !== undefined;
+  if (hasOtherMethod) return [];
   if (!(await canCallSkills(member)) || !(await mayNeedSkills(member))) return [];
 
   const { goal } = member.job.space.view();

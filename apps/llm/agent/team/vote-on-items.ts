@@ -57,7 +57,8 @@ export async function voteOnItems(member: Member, plan: TeamPlan): Promise<void>
         },
         (error: unknown) => {
           if (job.signal.aborted || error instanceof BudgetUsedUp) throw error;
-          if (!(error instanceof AmpError && error.facts.isRefused === true)) failures += 1;
+          const isRefused = error instanceof AmpError && error.facts.isRefused === true;
+          if (!isRefused) failures += 1;
           return { ...id, text: errorTextOf(error), isFailed: true };
         },
       );
@@ -133,11 +134,11 @@ export function followItems(member: Member, items: readonly Item[]): () => reado
     const isAt = (did: string) => (intention: { agent: string; about: readonly string[] }) =>
       intention.agent === did && intention.about.includes(workId);
     const running = runningIntentions(view, Date.now());
-    const isGone = voters.map(
-      (did) =>
-        view.gaveUps.some(isAt(did)) ||
-        (did !== self && !running.some(isAt(did)) && Date.now() > startedAtMs + beginMs),
-    );
+    const isGone = voters.map((did) => {
+      const hasNeverBegun = () =>
+        did !== self && !running.some(isAt(did)) && Date.now() > startedAtMs + beginMs;
+      return view.gaveUps.some(isAt(did)) || hasNeverBegun();
+    });
     const byItem = Map.groupBy(notes, ({ index }) => index);
     return items.map(({ text }, index) => {
       const replies = voters.map((did) => {

@@ -238,7 +238,7 @@ async function attest({ job, self }: Member, poll: Poll, chosen: string): Promis
   const graph = openMemory(job.agent, job.space.id);
   const claimsOf = (isChosen: boolean) =>
     poll.options
-      .filter(({ label }) => (label === chosen) === isChosen)
+      .filter(({ label }) => (isChosen ? label === chosen : label !== chosen))
       .flatMap(({ evidence }) => evidence.flatMap(({ claim }) => claim ?? []));
   const kept = claimsOf(true);
   const rejected = claimsOf(false);

@@ -106,7 +106,7 @@ function typeOf(given: unknown, depth: number): string {
     return [schema.type ?? 'unknown'].flat().join(' | ').replace('integer', 'number');
   }
   const fields = Object.entries(schema.properties).map(
-    ([name, one]) => `${name}${schema.required?.includes(name) ? '' : '?'}: ${inner(one)}`,
+    ([name, property]) => `${name}${schema.required?.includes(name) ? '' : '?'}: ${inner(property)}`,
   );
   return `{ ${fields.join('; ')} }`;
 }

@@ -63,6 +63,7 @@ function readJsonCall(text: string): Written | undefined {
 function readXmlCall(text: string, { name, input: schema }: ToolDescription): Written {
   const [body = ''] = text.split(/<\/(?:function|invoke|tool_call)>/);
   if (/^\s*\{/.test(body)) return { name, input: parseStart(body.trimStart()) };
+  // Captures the name and the value of `<parameter=city>Paris` or `<parameter name="city">Paris`.
   const parameters = body.matchAll(
     /<parameter(?:=| name=)"?([\w.-]+)"?>\n?([\s\S]*?)\n?(?=<\/?parameter|$)/g,
   );

@@ -107,7 +107,8 @@ export function openCommandShare(
       // A key or a table is recognised only before the output is split into records.
       const mask = (text: string) => maskFile(file, decodeLines(Buffer.from(text)), { unmask });
       // Many lines with times are a log, as `docker logs` prints it.
-      const isWarning = stderr !== '' && !(isLog(stderr) && sampleLines(stderr).length > warningLinesMax);
+      const isLongLog = () => isLog(stderr) && sampleLines(stderr).length > warningLinesMax;
+      const isWarning = stderr !== '' && !isLongLog();
       const warnings = failures.map(
         ({ message }): Gap => ({
           severity: 'unread',

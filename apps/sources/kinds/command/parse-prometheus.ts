@@ -13,6 +13,7 @@ const lineCharsMax = 65_536;
 const quoted = String.raw`"((?:[^"\\]|\\.)*)"`;
 /** Since Prometheus 3, a name may be quoted. A quoted name without a value is that of the metric. */
 const labelPattern = new RegExp(String.raw`\s*(?:([A-Za-z_]\w*)|${quoted})(?:\s*=\s*${quoted})?\s*,?`, 'gy');
+/** Captures a sample's value, such as `1.5e3` or `+Inf`. A timestamp and a comment may follow it. */
 const valuePattern =
   /^\s*([-+]?(?:(?:\d+(?:\.\d*)?|\.\d+)(?:e[-+]?\d+)?|Inf|NaN))(?:\s+-?[\d.]+)?(?:\s+#.*)?$/i;
 

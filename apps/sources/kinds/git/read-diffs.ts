@@ -84,6 +84,7 @@ export async function* readDiffs(repository: Repository, commits: readonly Commi
 
 function parseHeader(hash: string, header: string): Diff {
   const [, before = '', after = ''] = /\nindex (\w+)\.\.(\w+)/.exec(header) ?? [];
+  // Captures the paths in the lines `--- a/old` and `+++ b/new`.
   const [, oldName = '', newName = ''] = /\n--- ([^\t\n]*)\t?\n\+\+\+ ([^\t\n]*)/.exec(header) ?? [];
   const file = unquote(newName === '/dev/null' ? oldName : newName);
   const isSubmodule = /\n(?:index \S+|\w+ file mode) 160000\n/.test(header);

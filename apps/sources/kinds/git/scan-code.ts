@@ -106,8 +106,8 @@ async function addDefinitions(input: GitInput, names: readonly string[], scan: S
     const code = readCode(input, file);
     const own = patterns.filter(({ name, pattern }) => code.includes(name) && pattern.test(code));
     const lines = own.length === 0 ? [] : (await maskFile(file, code, scan)).split(/\r?\n/);
-    for (const [at, one] of lines.entries()) {
-      for (const { name } of own.filter(({ pattern }) => pattern.test(one))) {
+    for (const [at, codeLine] of lines.entries()) {
+      for (const { name } of own.filter(({ pattern }) => pattern.test(codeLine))) {
         const text = lines.slice(at, at + definitionLines).join('\n');
         scan.collector.add({
           text,

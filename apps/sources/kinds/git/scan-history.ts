@@ -20,7 +20,9 @@ const isInside = ({ at, arrivedAt }: Commit, { window }: Scan) =>
 export async function scanHistory(input: GitInput, scan: Scan): Promise<void> {
   const { place } = scan.collector;
   const oldestAt = input.commits.at(-1)?.at ?? 0;
-  if (!(scan.window.since! > oldestAt)) {
+  // A window without a start reaches back to the first commit.
+  const startsAfterOldest = scan.window.since! > oldestAt;
+  if (!startsAfterOldest) {
     for (const { text, severity } of input.gaps) scan.notify(`${input.file}: ${text}`, severity);
   }
 

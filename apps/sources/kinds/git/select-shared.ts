@@ -33,7 +33,8 @@ export function judgePaths(
   for (const [file, laterName] of paths) {
     let verdict = judge(file);
     if (verdict === 'deleted' && laterName !== undefined) verdict = leftOut.get(laterName) ?? 'shared';
-    if (verdict !== 'shared' && !(verdict === 'deleted' && wantsDeleted)) leftOut.set(file, verdict);
+    const isWantedDeletion = verdict === 'deleted' && wantsDeleted;
+    if (verdict !== 'shared' && !isWantedDeletion) leftOut.set(file, verdict);
   }
   return leftOut;
 }

@@ -7,6 +7,7 @@ import { createDatabaseVisitor } from './visit-database.ts';
 
 type Definition = { readonly name: string; readonly type: string; readonly sql: string };
 
+/** One token of SQL: a comment, a string, a quoted name, a word, a parenthesis or a comma. */
 const token =
   /--.*|\/\*[\s\S]*?\*\/|'(?:[^']|'')*'|"(?:[^"]|"")*"|`[^`]*`|\[[^\]]*\]|[\w$\P{ASCII}]+|[(),]/gu;
 

@@ -60,7 +60,7 @@ export function collectLookup(identifiers: readonly string[], window: TimeWindow
     if (hits.count > rareHitsMax) {
       const isKept = (entry: Entry, at: number) =>
         firsts.has(entry) || at >= hits.entries.length - sampleMax.last;
-      for (const [at, one] of hits.entries.entries()) if (!isKept(one, at)) keptChars -= one.text.length;
+      for (const [at, hit] of hits.entries.entries()) if (!isKept(hit, at)) keptChars -= hit.text.length;
       hits.entries = hits.entries.filter(isKept);
     }
 

@@ -34,6 +34,7 @@ export function createWordMatcher(query: string) {
 
   function score(text: string): { readonly share: number; readonly key: string } {
     if (query.trim() === '') return { share: 1, key: '' };
+    // `retryCount` becomes `retry Count`.
     const split = text.replaceAll(/(?<=[A-Za-z])(?=[A-Z][a-z])/g, ' ');
     const found = terms.filter(({ pattern }) => pattern.test(text) || pattern.test(split));
     const weight = found.reduce((sum, term) => sum + term.weight, 0);

@@ -21,6 +21,7 @@ const bonus = { error: 6, vanished: 1, order: 3 } as const;
 
 const rareLine = { countMax: 2, shareMax: 0.01, scoreMin: 0.5 } as const;
 
+/** An id of 32 hexadecimal digits, or a UUID. */
 const requestId = /\b[\da-f]{32}\b|\b[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}\b/;
 
 interface Counts {
@@ -136,7 +137,8 @@ export class TemplateComparison {
   #listSilence(windowMs: number): SourceRecord[] {
     if (this.#last === undefined) return [];
     const expected = (this.total.before * windowMs) / Math.max(windowMs, this.#last.at! - this.#firstAt);
-    if (!(expected >= expectedMin)) return [];
+    const isExpected = expected >= expectedMin;
+    if (!isExpected) return [];
     const change = 'Silent: no record in the window. This is the last one before it';
     return [{ ...toRecord(this.#last), change, count: 0, score: Math.log1p(expected) }];
   }

@@ -85,7 +85,8 @@ function judgeSeries({ column, labels, before, inside, first }: Series): SourceR
   const level = Math.max(Math.abs(median), Math.abs(now));
   const spread = Math.max(before.quantile(0.95) - before.quantile(0.05), spreadShareMin * level);
   const distance = Math.abs(now - median) / spread;
-  if (!(distance >= distanceMin)) return undefined;
+  const isFar = distance >= distanceMin;
+  if (!isFar) return undefined;
 
   // Both values stand beside the column's name, so that they are masked if that is a credential's.
   const show = (value: number) => `${column}=${Number(value.toPrecision(4))}`;

@@ -76,7 +76,7 @@ async function splitAggregate(scope: SelectScope, node: Syntax): Promise<boolean
 export async function skipCopies(scope: SelectScope): Promise<void> {
   const { select, only, isGrouped, lateClauses, aggregates } = scope;
   const isDistinct = select.modifiers[0]?.type === 'DISTINCT_MODIFIER';
-  if (only === undefined || !(isGrouped || isDistinct)) return;
+  if (only === undefined || (!isGrouped && !isDistinct)) return;
 
   // A macro or a subquery may hide a further aggregate.
   const outputKeys = listOutputKeys(select);

@@ -67,11 +67,12 @@ function writeQuery(demand: Demand, layout: Layout): PlannedPart['queries'][numb
     ),
     ...demand.expressions.values().map(toKey),
   ];
-  const read = table.columns.filter(
-    (column) =>
-      (table.isFixed || !column.isSender) &&
-      (inputs.has(lower(column.name)) || (sent.includes(column) && findColumn(layout, column.name))),
-  );
+  const read = table.columns.filter((column) => {
+    const isReadAtSource = table.isFixed || !column.isSender;
+    const isNeeded = () =>
+      inputs.has(lower(column.name)) || (sent.includes(column) && findColumn(layout, column.name));
+    return isReadAtSource && isNeeded();
+  });
 
   const cells = [...keys, ...demand.aggregates.values().map(({ sql }) => sql), firstRows ? '1' : 'count(*)'];
   // Without HAVING, an owner that has no rows would invent a group.

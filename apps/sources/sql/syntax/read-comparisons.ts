@@ -81,11 +81,10 @@ function listForms(node: Syntax): Form[] {
 }
 
 function isConstant(root: Syntax): boolean {
-  return listAll(root).every(
-    (node) =>
-      [undefined, 'CONSTANT', 'CAST'].includes(node.class) ||
-      (node.class === 'FUNCTION' && !node.schema && arithmetic.test(node.function_name!)),
-  );
+  return listAll(root).every((node) => {
+    const isArithmetic = node.class === 'FUNCTION' && !node.schema && arithmetic.test(node.function_name!);
+    return [undefined, 'CONSTANT', 'CAST'].includes(node.class) || isArithmetic;
+  });
 }
 
 /** The constant in the column's type, if that changes nothing. */

@@ -103,7 +103,8 @@ async function selectForReader(
   { select, from, columns, names }: Reader,
 ): Promise<RowSelection> {
   const isAlone = select.from_table === from && from.column_name_alias!.length === 0;
-  if (dependsOnContext(select) || !(isAlone || listUnpadded(select.from_table).includes(from))) {
+  const isUnpadded = () => isAlone || listUnpadded(select.from_table).includes(from);
+  if (dependsOnContext(select) || !isUnpadded()) {
     return { anyOf: [[]] };
   }
 

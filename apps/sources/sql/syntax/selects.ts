@@ -91,9 +91,10 @@ export const namesNoAlias = (select: Select, node: Syntax) =>
 export function listOutputKeys(select: Select): Syntax[] {
   return listOrderings(select)
     .map(({ expression }) => expression)
-    .filter(
-      (key) => listAliased(select, key).length > 0 || (key.class === 'STAR' && key.columns && !key.expr),
-    );
+    .filter((key) => {
+      const isColumnsStar = key.class === 'STAR' && key.columns && !key.expr;
+      return listAliased(select, key).length > 0 || isColumnsStar;
+    });
 }
 
 /** Whether a star, a position or a whole row may read columns that the SELECT does not name. */
@@ -120,7 +121,9 @@ export function findFirstRows(select: Select): FirstRows | undefined {
   const { select_list: outputs, modifiers } = select;
   const { limit_type: unit, limit, offset } = modifiers.at(-1) ?? {};
   const count = (integerOf(limit) ?? Number.NaN) + (offset ? (integerOf(offset) ?? Number.NaN) : 0);
-  if (unit !== 'ROW_COUNT' || !(count >= 0) || modifiers[0]!.type === 'DISTINCT_MODIFIER') return undefined;
+  // The count is NaN if the limit or the offset is not a constant.
+  const hasCount = count >= 0;
+  if (unit !== 'ROW_COUNT' || !hasCount || modifiers[0]!.type === 'DISTINCT_MODIFIER') return undefined;
   if (select.group_sets.length > 0 || groupsByAll(select) || select.having || select.qualify) {
     return undefined;
   }

@@ -48,12 +48,12 @@ function rulesFor({ columns, span }: TableWords): readonly Rule[] {
   const after = '(?<unit>U)?(?:[pi]*(?<after>[QDN]))?';
   return [
     // "The length of the bill" names one column.
-    rule('[QN]V?p+[QN]', ([one, ...rest]) => {
+    rule('[QN]V?p+[QN]', ([first, ...rest]) => {
       const other = rest.at(-1)!.columns!;
-      const both = one!.columns!.filter((find) => other.some((two) => two.named === find.named));
-      const isVague = both.length > 0 && one!.columns!.length + other.length > 2;
+      const both = first!.columns!.filter((find) => other.some((two) => two.named === find.named));
+      const isVague = both.length > 0 && first!.columns!.length + other.length > 2;
       const between = rest.filter((piece) => piece.tag === 'V');
-      return isVague ? [{ ...one!, tag: tagOfColumn(both), columns: both }, ...between] : undefined;
+      return isVague ? [{ ...first!, tag: tagOfColumn(both), columns: both }, ...between] : undefined;
     }),
     // "The difference between May and June" is of two, not of all from one to the other; "by what percentage did it grow".
     rule('[bs]', (_matched, all) => (all.some(isOfTwo) ? [] : undefined)),
@@ -79,7 +79,7 @@ function rulesFor({ columns, span }: TableWords): readonly Rule[] {
       return value > 100 ? undefined : [{ ...find(matched, 'o'), value }];
     }),
     rule('(?<=w|^)#(?=[NR].*o)', ([count]) => [{ ...count!, tag: ' ' }]),
-    rule('oo', ([one, two]) => [{ ...two!, value: two!.value ?? one!.value }]),
+    rule('oo', ([first, second]) => [{ ...second!, value: second!.value ?? first!.value }]),
     rule('(?<by>[ey])[pu]*(?<column>[QNDVRdg])(?:[j,](?<second>[NDVd]))?', placeGroup),
     // "Last month" is the last one in the table, "the last quarter of 2017" that of the year.
     rule('od(?:p*(?<of>@))?', ([end, period], _all, { of }) => {

@@ -128,7 +128,7 @@ function compute({ aggregate, measure, other, change }: Figure, rows: readonly n
   if (aggregate === 'correlation') return correlation(values, beside);
   if (change !== undefined) {
     const parts = [...groupRows({ column: other!, period: change }, filled)];
-    const ends = parts.sort(([one], [two]) => (one < two ? -1 : 1)).map(([, own]) => own);
+    const ends = parts.sort(([first], [second]) => (first < second ? -1 : 1)).map(([, own]) => own);
     const figureOf = (own: readonly number[]): number => compute({ aggregate, measure }, own);
     return figureOf(ends.at(-1)!) - figureOf(ends[0]!);
   }

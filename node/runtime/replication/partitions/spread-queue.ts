@@ -117,7 +117,7 @@ export class SpreadQueue {
     const look = async (index: number, some: readonly string[]) => {
       const answer = await this.links.ask(index, call, { ids: some });
       const listed = new Map((answer.items as TaskEnded[] | undefined)?.map((item) => [item.id, item]));
-      for (const [id, one] of listed) if (one.state !== 'unknown') ended.set(id, one);
+      for (const [id, listedTask] of listed) if (listedTask.state !== 'unknown') ended.set(id, listedTask);
       open.set(index, [...(open.get(index) ?? []), ...some.filter((id) => !listed.has(id))]);
       return answer;
     };

@@ -26,9 +26,10 @@ def load_agents(paths: list[str]) -> list[Agent]:
 
     for path in paths:
         for value in vars(_import_file(Path(path))).values():
-            listed = (
-                value.values() if isinstance(value, dict) else value if isinstance(value, list | tuple) else [value]
-            )
+            if isinstance(value, dict):
+                listed = value.values()
+            else:
+                listed = value if isinstance(value, list | tuple) else [value]
             agents.update((member, None) for member in listed if isinstance(member, Agent))
 
     if not agents:

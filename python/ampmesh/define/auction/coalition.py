@@ -244,7 +244,8 @@ async def _resume_part(
 ) -> None:
     """Continues a part that an earlier attempt has awarded, and that must not run again."""
     output = records.unchecked.get(part.key) or vars(await keyed.resume(part))
-    name, value = output["name"], output["value"]
+    name = output["name"]
+    value = output["value"]
 
     if checks is not None:
         with suppress(asyncio.TimeoutError):

@@ -237,14 +237,16 @@ class AuctionRun:
 
     async def _run_part(self, order: StartPart, fencing: int, link: CallLink | MailLink) -> tuple[str, Any]:
         """Returns the worker's name and the output."""
-        part, name = order.part, link.worker.name
+        part = order.part
+        name = link.worker.name
         is_replaced = False
         if part.state_key is None:
             output = await link.run_part(order, fencing, self._checks.reason_of(part) if self._checks else None)
             self._records.authors[part.key] = find_author(link.worker)
         else:
             ended = await self._keyed.award(part, link.worker)
-            name, output = ended.name, ended.value
+            name = ended.name
+            output = ended.value
             is_replaced = ended.award.winner != identify_winner(link.worker)
 
         # With a check, an output of the wrong form is a refused result.
@@ -257,7 +259,8 @@ class AuctionRun:
         return name, output
 
     async def _accept(self, order: StartPart, name: str, output: Any) -> None:
-        part, verdict = order.part, "passed"
+        part = order.part
+        verdict = "passed"
         self._machine.release(order.ticket)
         if self._checks is not None:
             self._changed.set()

@@ -76,7 +76,7 @@ def _combine(original: type[Exception] | None) -> type[StepError]:
 
 def _read_fields(error: Exception, is_declared: bool) -> Message:
     """Leaves out an attribute that cannot be stored, such as a socket, or that has a secret somewhere inside."""
-    common = {key: one for key in COMMON_FIELDS if (one := getattr(error, key, None)) is not None}
+    common = {key: field_value for key in COMMON_FIELDS if (field_value := getattr(error, key, None)) is not None}
     kept: Message = {}
 
     for key, given in {**common, **vars(error)}.items():

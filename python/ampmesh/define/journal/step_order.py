@@ -126,14 +126,16 @@ class StepOrder:
             _release(self._ready.pop(self.delivered))
             return True
 
-        if self._blocked and (not self.unreached or (self._has_stalled and not self._pending)):
+        is_stuck = self._has_stalled and not self._pending
+        if self._blocked and (not self.unreached or is_stuck):
             return _release_first(self._blocked, math.inf)
         return not self._pending and _release_first(self._overdue, math.inf)
 
     async def _await_change(self) -> bool:
         """Returns false if the call stops."""
         first, is_recorded = next(iter(self._pending.items()), (0, True))
-        if not is_recorded or not (self._ready or self._items or self._overdue or self._blocked):
+        has_waiters = self._ready or self._items or self._overdue or self._blocked
+        if not is_recorded or not has_waiters:
             return await self._changed.wait()
 
         missing = next((record for record in self.unreached.values() if first in (0, record["order"])), {})

@@ -253,7 +253,8 @@ class KeyedCall:
             await self._queue.cancel(self._id)
 
     def _note_repetition(self, error: BaseException) -> BaseException:
-        if not (self._options.idempotency_key and self._is_repeated and isinstance(error, AmpError)):
+        is_repetition = self._options.idempotency_key and self._is_repeated
+        if not is_repetition or not isinstance(error, AmpError):
             return error
 
         what = str(error).removeprefix(f"{error.code} ")

@@ -51,7 +51,8 @@ async def report_bill_gap(connection: Connection, headers: Mapping[str, str]) ->
 
 def measure_reply(reader: ReplyReader, server: Message, header_cost: float | None = None) -> Message:
     """The owner's price comes first, as it may be in another currency. Then a gateway's cost, and a listed price."""
-    usage, price = reader.usage, server.get("price")
+    usage = reader.usage
+    price = server.get("price")
     stated = header_cost if reader.cost is None else reader.cost
     is_stated_first = stated is not None and price and price.get("isListed")
     cost = _find_cost(price, usage) if price and usage and not is_stated_first else stated

@@ -87,7 +87,8 @@ def import_httpx() -> Any:
 
 
 async def send_model_request(connection: Connection, exchange: ModelExchange) -> ModelReply:
-    fields, request = exchange.fields, exchange.request
+    fields = exchange.fields
+    request = exchange.request
 
     # A streamed completion states its usage only on request.
     options = read(fields, "stream_options", dict)
@@ -120,7 +121,8 @@ async def send_model_request(connection: Connection, exchange: ModelExchange) ->
 
 async def _send(connection: Connection, exchange: ModelExchange, body: bytes) -> Any:
     given = exchange.request
-    url, headers = str(given.url), given.headers.copy()
+    url = str(given.url)
+    headers = given.headers.copy()
     for name in ("host", "content-length", "transfer-encoding"):
         headers.pop(name, None)
 

@@ -66,7 +66,8 @@ class OwnBudget:
     async def _hold(
         self, job: str, demand: Amounts | None, thought: Thought
     ) -> tuple[Amounts | None, Callable[[Amounts], None]]:
-        id, period = new_id(), self.name_period(job)
+        id = new_id()
+        period = self.name_period(job)
         if period not in self._tallies:
             remember(self._tallies, period, Tally(self._read_spent(period) if self._is_lasting else Counter()))
         tally = self._tallies[period]

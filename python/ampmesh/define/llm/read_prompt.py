@@ -10,7 +10,7 @@ def read_prompt(route: str, fields: Message) -> tuple[str | None, list[Message]]
     """The system prompt and the other messages. Without instructions, the first system message is the system prompt."""
     if route.startswith("/responses"):
         system = read_text(fields.get("instructions"))
-        messages = [one for item in _list_given(fields, "input", "input") if (one := _read_item(item))]
+        messages = [converted for item in _list_given(fields, "input", "input") if (converted := _read_item(item))]
     elif route.startswith("/messages"):
         system = read_text(fields.get("system"))
         messages = [_read_blocks(message) for message in list_objects(fields.get("messages"))]

@@ -11,7 +11,8 @@ from .json_fields import list_objects, read, read_count
 
 def read_openai_usage(reply: Message) -> Message | None:
     """Compatible servers mix the names of both APIs."""
-    usage, tier = read(reply, "usage", dict), read(reply, "service_tier", str)
+    usage = read(reply, "usage", dict)
+    tier = read(reply, "service_tier", str)
     if not isinstance(usage.get("prompt_tokens", usage.get("input_tokens")), int):
         return None
 

@@ -213,8 +213,10 @@ class _MessageReader(ReplyReader):
             self.calls[index]["input"] = self.calls[index]["input"] or "{}"
 
         if reason := read(delta or message, "stop_reason", str):
-            is_limit = reason in ("max_tokens", "model_context_window_exceeded")
-            self._stop = "length" if is_limit else "content_filter" if reason == "refusal" else "stop"
+            if reason in ("max_tokens", "model_context_window_exceeded"):
+                self._stop = "length"
+            else:
+                self._stop = "content_filter" if reason == "refusal" else "stop"
         self.is_ended |= kind == "message_stop"
 
         # The counts are cumulative, and a later event may leave out those that have not changed.

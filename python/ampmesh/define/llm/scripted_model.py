@@ -29,15 +29,18 @@ async def answer_by_script(script: Script, exchange: ModelExchange) -> ModelRepl
         {"id": call.get("id") or f"call_{new_id()}", "name": call["name"], "input": to_arguments(call.get("input", {}))}
         for call in reply.get("tool_calls", ())
     ]
-    text, tokens = str(reply.get("text", "")), reply.get("tokens") or 0
+    text = str(reply.get("text", ""))
+    tokens = reply.get("tokens") or 0
     whole, events = write(
         WrittenReply(new_id(), exchange.model or "scripted", text, calls, tokens, bool(reply.get("is_cut_off")))
     )
 
     if exchange.fields.get("stream"):
-        body, kind = "".join(map(_to_event, events)), "text/event-stream"
+        body = "".join(map(_to_event, events))
+        kind = "text/event-stream"
     else:
-        body, kind = json.dumps(whole), "application/json"
+        body = json.dumps(whole)
+        kind = "application/json"
     response = import_httpx().Response(200, headers={"content-type": kind}, content=body.encode())
     return ModelReply(response, lambda _: without_none({"tokens": reply.get("tokens"), "cost": reply.get("cost")}))
 

@@ -221,7 +221,8 @@ class AuctionMachine:
             if ticket in self._returned:
                 continue
             cause = self.bids.verdicts[attempt.offer.bidder]
-            if attempt.part.state_key or cause == "alive" or (cause == "suspect" and not attempt.offer.may_repeat):
+            is_risky_to_repeat = cause == "suspect" and not attempt.offer.may_repeat
+            if attempt.part.state_key or cause == "alive" or is_risky_to_repeat:
                 continue
 
             others = self._list_offers(attempt.part.lot, attempt.excluded)

@@ -53,7 +53,9 @@ export function readDrawing(root: Element, source: DrawingSource): Block[] {
     } else if (name.endsWith(':pic')) {
       const { cx, cy } =
         findAll(element, 'a:xfrm').map((element) => childOf(element, 'a:ext'))[0]?.attributes ?? {};
-      if (!(Number(cx) * Number(cy) < pictureAreaMin)) reading.pictures.add('pictures');
+      // A picture of unknown size has the area NaN, and does not count as small.
+      const isSmall = Number(cx) * Number(cy) < pictureAreaMin;
+      if (!isSmall) reading.pictures.add('pictures');
     } else if (!/^(mc:Fallback|p:timing|w:txbxContent)$/.test(name)) {
       visitAll(name.endsWith(':txBody') ? element : body);
     }

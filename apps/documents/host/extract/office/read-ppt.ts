@@ -202,8 +202,9 @@ function readText(atoms: readonly Atom[]): Block[] {
   }
   const flow = new Flow();
   for (let from = 0; from < text.length;) {
-    const [count, mask] =
-      at + 8 <= style.length ? [style.readUInt32LE(at), style.readUInt32LE(at + 4)] : [text.length, 0];
+    const hasStyle = at + 8 <= style.length;
+    const count = hasStyle ? style.readUInt32LE(at) : text.length;
+    const mask = hasStyle ? style.readUInt32LE(at + 4) : 0;
     at += 8 + characterFields.reduce((sum, [bits, bytes]) => sum + (mask & bits ? bytes : 0), 0);
     const rise = mask & 0x80000 && at <= style.length ? style.readInt16LE(at - 2) : 0;
     flow.write(text.slice(from, from + count).replaceAll(/[\r\v]/g, '\n'), {

@@ -31,6 +31,10 @@ interface Story {
   readonly table: RowCollector;
 }
 
+/**
+ * One token of RTF: a control word with its number (`\fs24`), a byte (`\'e9`), a control symbol (`\~`), a
+ * brace, or plain text. Line breaks match without a group.
+ */
 const token =
   /\\([a-zA-Z]{1,32})(-?\d{1,10})? ?|\\'([\da-fA-F]{2})|\\([^a-zA-Z])|([{}])|([^\\{}\r\n]+)|[\r\n]+|\\/y;
 const signs = new Map(

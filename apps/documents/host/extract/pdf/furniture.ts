@@ -66,6 +66,7 @@ function listCandidates({ page, height, layers: [main = [], ...turned] }: PageTe
     const { y } = line[0]!;
     const isInMargin = y < margin * height || y > (1 - margin) * height;
     const isOutermost = line === lines[0] || line === lines.at(-1);
+    // A page number has up to four digits, and is not part of a decimal such as `3.14`.
     const numbered = [...text.slice(0, 300).matchAll(/(?<![\d.,])\d{1,4}(?![.,]?\d)/g)]
       .filter(([number]) => Math.abs(Number(number) - page) <= pageOffsetMax && line.length <= 3)
       .filter(() => line === lines.at(-1) || (isInMargin && (isOutermost || y > height / 2)))

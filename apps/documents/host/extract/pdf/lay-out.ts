@@ -74,7 +74,8 @@ function splitAtBreaks(paragraph: readonly Row[], flow: readonly Row[]): Row[][]
     const wordWidth = row.size * (2 + 0.6 * `${text} `.indexOf(' '));
     const end = above?.cells.at(-1)?.text ?? '';
     const isShort = above !== undefined && rightOf(above) + wordWidth < margin && !/[-‐]$/.test(end);
-    if (above === undefined || (!/^\p{Ll}/u.test(text) && (isShort || /\d[.,]\d\d$/.test(end)))) {
+    const startsItem = !/^\p{Ll}/u.test(text) && (isShort || /\d[.,]\d\d$/.test(end));
+    if (above === undefined || startsItem) {
       groups.push([]);
     }
     groups.at(-1)!.push(row);
@@ -102,18 +103,19 @@ function continues(paragraph: readonly Row[], row: Row, stepMax: number): boolea
   const a = above.cells.at(-1)!;
   const b = row.cells[0]!;
   if (row.top - above.bottom > stepMax * row.size || Math.abs(a.size - b.size) > 0.12 * b.size) return false;
-  if (
-    /^[•◦▪■●]/.test(b.text) ||
-    (/^\(.*\)$/.test(b.text) && !/\p{Ll}{3}/u.test(a.text) && a.text[0] !== '(')
-  ) {
+  const isAside = /^\(.*\)$/.test(b.text) && !/\p{Ll}{3}/u.test(a.text) && a.text[0] !== '(';
+  if (/^[•◦▪■●]/.test(b.text) || isAside) {
     return false;
   }
+  // An item begins like `1. Scope`, `2.3 Scope` or `(a) Scope`.
   const isItem = ({ cells }: Row) => /^(\d+\.|\d+(\.\d+)+\.?|\(?\w{1,3}\)) \p{Lu}/u.test(cells[0]!.text);
   const isNextItem = isItem(paragraph[0]!) && Math.abs(paragraph[0]!.cells[0]!.left - b.left) < 0.1 * b.size;
-  if (isItem(row) && (isNextItem || /[.:;]$/.test(a.text) || a.right < b.right - 3 * b.size)) return false;
+  const endsItem = isNextItem || /[.:;]$/.test(a.text) || a.right < b.right - 3 * b.size;
+  if (isItem(row) && endsItem) return false;
   // A short first line in a font of its own is a heading, even without a distance below it.
   const isShort = a.right - a.left < 0.8 * (b.right - b.left) || b.text.startsWith('(');
-  return !(paragraph.length === 1 && a.font !== '' && a.font !== b.font && isShort);
+  const isHeading = paragraph.length === 1 && a.font !== '' && a.font !== b.font && isShort;
+  return !isHeading;
 }
 
 /**
@@ -127,6 +129,7 @@ function createUnwrapper(fragments: readonly Fragment[]): (text: string) => stri
       fragments
         .map(({ text }) => text.toLowerCase())
         .join('\n')
+        // Words that are hyphenated at the end of a line are left out.
         .replaceAll(/(?<!\p{L})\p{L}+[-‐]\n\p{L}+/gu, '')
         .match(/\p{L}+(-\p{L}+)?/gu),
     );
@@ -136,11 +139,13 @@ function createUnwrapper(fragments: readonly Fragment[]): (text: string) => stri
   }
   return (text) =>
     text
+      // Joins a word that is hyphenated at the end of a line. A compound keeps its hyphen.
       .replaceAll(/(?<!\p{L})(\p{L}+)[-‐]\n(?=(\p{Ll}+))/gu, (_, first: string, second: string) =>
         !/\p{Ll}$/u.test(first) || isCompound(first.toLowerCase(), second) ? `${first}-` : first,
       )
       .replaceAll(/\u00ad\n|(?<=[\p{L}\d][-‐‑])\n/gu, '')
       .replaceAll(unspacedBreak, '')
+      // A line break becomes a space, except between two digits.
       .replaceAll(/(?<=\d)\n(?!\d)|(?<!\d)\n/g, ' ');
 }
 

@@ -83,11 +83,8 @@ export async function readLayers(
       bottom: Math.max(y1, y2),
     };
     const isField = annotation.subtype === 'Widget';
-    if (
-      (isField || annotation.subtype === 'FreeText') &&
-      at < annotationsMax &&
-      insertBesideLabel(upright, text, box)
-    ) {
+    const isFilledIn = isField || annotation.subtype === 'FreeText';
+    if (isFilledIn && at < annotationsMax && insertBesideLabel(upright, text, box)) {
       continue;
     }
     const label = isField ? `${annotation.alternativeText || annotation.fieldName}: ` : '';

@@ -125,7 +125,9 @@ function hasLargeImages(source: string): boolean {
       .at(-1);
     const dictionary = before + source.slice(index, index + 500).split('stream')[0]!;
     const size = (name: string) => Number(new RegExp(`/${name} (\\d+)\\b(?! \\d+ R)`).exec(dictionary)?.[1]);
-    return !(size('Width') * size('Height') < imagePixelsMin);
+    // An image of unknown size has the area NaN, and does not count as small.
+    const isSmall = size('Width') * size('Height') < imagePixelsMin;
+    return !isSmall;
   });
 }
 

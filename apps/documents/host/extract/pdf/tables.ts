@@ -72,7 +72,8 @@ function findEnd(rows: readonly Row[], start: number): number {
       const isValues = row.cells.slice(1).some(({ text }) => isAmount(text));
       // After a distance, a row without values is the header of the next table.
       const isNames = row.cells.length > 2 || first.left > lastFull.cells[0]!.right;
-      if (!isValues && (hasAmounts ? isNames && (gap > 2.4 || at > end) : at > end && end === start + 1)) {
+      const endsTable = () => hasAmounts ? isNames && (gap > 2.4 || at > end) : at > end && end === start + 1;
+if (!isValues && (endsTable())) {
         break;
       }
       // In a table without amounts, only the distance shows that a lone line is the caption of the next table.
@@ -95,7 +96,7 @@ function findEnd(rows: readonly Row[], start: number): number {
 function findColumns(rows: readonly Row[]): Column[] {
   const columns: Column[] = [];
   const fullestFirst = [...rows.entries()].sort(
-    ([a, one], [b, other]) => other.cells.length - one.cells.length || b - a,
+    ([a, rowA], [b, rowB]) => rowB.cells.length - rowA.cells.length || b - a,
   );
   for (const [at, { cells }] of fullestFirst) {
     for (const cell of cells) {
@@ -124,7 +125,7 @@ function findColumns(rows: readonly Row[]): Column[] {
       .filter(
         ({ left, right, at }) => isOnlyName(left) !== isOnlyName(right) || (at === 0 && !right.hasAmount),
       )
-      .filter(({ left, right }) => !(named.has(left) && isNextName(left, right)))
+      .filter(({ left, right }) => !named.has(left) || !isNextName(left, right))
       .sort((a, b) => distance(a.left, a.right) - distance(b.left, b.right));
     if (pair === undefined) return columns;
     named.add(pair.left);
@@ -258,16 +259,16 @@ function joinWrapped(rows: readonly Row[], placed: readonly string[][]): string[
   for (const [at, cells] of placed.entries()) {
     const above = body.at(-1);
     const isClose = stepTo(at) < 1.45 * rows[at]!.size;
-    const isRest = (cell: string, column: number) =>
-      cell === '' ||
-      (column > 0 &&
-        (stepTo(at) < 0.9 * rowStep || /^\p{Ll}/u.test(cell)) &&
-        !isNumeric(cell) &&
-        above?.[column] !== '' &&
-        !isNumeric(above![column]!));
+    const isRest = (cell: string, column: number) => {
+      if (cell === '') return true;
+      if (column === 0 || isNumeric(cell)) return false;
+      const looksWrapped = stepTo(at) < 0.9 * rowStep || /^\p{Ll}/u.test(cell);
+      return looksWrapped && above?.[column] !== '' && !isNumeric(above![column]!);
+    };
     const isLabelRest = () =>
       above!.slice(1).every((cell) => cell === '') && !above![0]!.endsWith(':') && /^\p{Ll}/u.test(cells[0]!);
-    if (above === undefined || !isClose || !(cells.every(isRest) || isLabelRest())) body.push([...cells]);
+    const continuesRowAbove = () => cells.every(isRest) || isLabelRest();
+    if (above === undefined || !isClose || !continuesRowAbove()) body.push([...cells]);
     else for (const [column, cell] of cells.entries()) above[column] = `${above[column]}\n${cell}`.trim();
   }
   return body;
