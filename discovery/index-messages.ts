@@ -210,7 +210,8 @@ export function cutIntoPages<T>(
   for (const item of items) {
     const size = bytesOf(item);
     const page = pages[pages.length - 1]!;
-    if (page.length > 0 && (bytes + size > discoveryLimits.indexMessageBytesMax || page.length >= 400)) {
+    const isFull = bytes + size > discoveryLimits.indexMessageBytesMax || page.length >= 400;
+    if (page.length > 0 && isFull) {
       pages.push([item]);
       bytes = size;
     } else {

@@ -112,8 +112,9 @@ export function readExclusions(agentFolder: string): Exclusions | undefined {
 export function writeExclusions(agentFolder: string, exclusions: Exclusions): void {
   const before = readExclusions(agentFolder);
   const text = JSON.stringify(exclusions);
-  const isUnchanged = before === undefined ? exclusions.patterns.length === 0 : JSON.stringify(before) === text;
-if (isUnchanged) return;
+  const isUnchanged =
+    before === undefined ? exclusions.patterns.length === 0 : JSON.stringify(before) === text;
+  if (isUnchanged) return;
 
   writePrivateFile(exclusionsFileOf(agentFolder), text);
   // Other shares watch the agents' folders, and rescan now in case they have the same files.

@@ -67,10 +67,10 @@ async function readTable(
         `${place} has "${cell('checked')}" under "checked". Write x, or nothing.`,
       );
     }
-    const isConfirmed = isCorrected || cell('checked');
-    if (isVoted && (label === '' || !isConfirmed)) continue;
-    const lacksText = (cell('text') || cell('question')) === '';
-    if (label === '' || lacksText) {
+    const isConfirmed = () => isCorrected || cell('checked');
+    if (isVoted && (label === '' || !isConfirmed())) continue;
+    const lacksText = () => (cell('text') || cell('question')) === '';
+    if (label === '' || lacksText()) {
       throw new AmpError('AMP-1502', `${place} needs a "text" or "question", and a "label" or "answer".`);
     }
 

@@ -75,8 +75,9 @@ export async function scoreBatches(runs: Runs, batches: readonly string[], init:
   const rows = [...answers.keys()].flatMap((key) => {
     const own = cases.map((batch) => batch.get(key));
     const { number, input, expected, score: first } = own.find(Boolean)!;
-    const isUnremarkable = own.length === 1 ? first === 1 : own.every((other) => (other?.score ?? first) === first);
-if (isUnremarkable) return [];
+    const isUnremarkable =
+      own.length === 1 ? first === 1 : own.every((other) => (other?.score ?? first) === first);
+    if (isUnremarkable) return [];
     const results = own.map((result) =>
       result ? { score: result.score, output: result.output, error: result.error } : null,
     );

@@ -22,11 +22,8 @@ export function describeFlowState({ end, questions, standing, task, entries }: F
   if (end !== undefined) return end;
   const halted = entries.find((entry) => entry.type === 'halted');
   const waits = questions[0] && `waits for a person: ${printableLine(questions[0].question, 100)}`;
-  if (
-    halted !== undefined &&
-    halted.end !== 'complete' &&
-    (standing === undefined || standing.current?.isTelling === false)
-  ) {
+  const isDoneTelling = standing === undefined || standing.current?.isTelling === false;
+  if (halted !== undefined && halted.end !== 'complete' && isDoneTelling) {
     return `${halted.end}, and its undo ${waits ?? 'is running'}`;
   }
   if (waits !== undefined) return waits;

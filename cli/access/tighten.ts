@@ -41,9 +41,7 @@ const effects = [
 export function tighten(machine: string | undefined, flags: TightenFlags): Promise<void> {
   if (machine !== undefined) return changeMachines(machine, flags);
   const hasMachineFlags = (flags.person ?? flags.undo ?? flags.serveOnly ?? flags.label) !== undefined;
-  if (hasMachineFlags) {
-    throw new AmpError('AMP-1502', 'Name the machine.');
-  }
+  if (hasMachineFlags) throw new AmpError('AMP-1502', 'Name the machine.');
   return narrowGrants(flags);
 }
 

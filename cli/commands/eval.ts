@@ -135,9 +135,7 @@ async function chooseModel({ agent, url, model: name, temperature }: EvalFlags) 
   );
   if (temperature === undefined) return choice;
   const isInRange = Number(temperature) >= 0 && Number(temperature) <= 2;
-  if (!isInRange) {
-    throw new AmpError('AMP-1502', '--temperature must be from 0 to 2.');
-  }
+  if (!isInRange) throw new AmpError('AMP-1502', '--temperature must be from 0 to 2.');
   return { ...choice, temperature: Number(temperature) };
 }
 

@@ -126,10 +126,8 @@ export function addFolderFlags(command: Command): Command {
 export async function readFolderFlags(flags: FolderFlags, folder?: string) {
   const { readAudienceFlag } = await import('../../apps/documents/host/audience-file.ts');
   const keepLogDays = flags.keepLog === undefined ? undefined : Number(flags.keepLog);
-  if (
-    keepLogDays !== undefined &&
-    !(Number.isInteger(keepLogDays) && keepLogDays >= 1 && keepLogDays <= 36_500)
-  ) {
+  const isDayCount = (days: number) => Number.isInteger(days) && days >= 1 && days <= 36_500;
+  if (keepLogDays !== undefined && !isDayCount(keepLogDays)) {
     throw new AmpError('AMP-1502', '--keep-log must be from 1 to 36500 days.');
   }
   return {

@@ -49,7 +49,9 @@ export async function restoreAgent(
   readAgentFile(source, text);
   if (text === current) return print(`${path} is already the same as ${source}.`);
   print(block(describeChange(path, current, text)));
-  if (flags.yes !== true && !(process.stdin.isTTY && (await confirm(`Replace ${path} with ${source}?`)))) {
+  const isConfirmed =
+    flags.yes === true || (process.stdin.isTTY && (await confirm(`Replace ${path} with ${source}?`)));
+  if (!isConfirmed) {
     process.exitCode = exitCodes.failure;
     return note('Nothing was changed. --yes replaces the file without asking.');
   }

@@ -78,9 +78,7 @@ export async function searchInstructions(init: SearchInit): Promise<SearchResult
   async function tryProposal(parent: Candidate, round: number): Promise<string> {
     const before = await findMistakes(parent);
     const mayUseFeedback = init.hasFeedback && parent === original;
-    if (!hasMistake(before) && !mayUseFeedback) {
-      return 'no training case is answered wrongly';
-    }
+    if (!hasMistake(before) && !mayUseFeedback) return 'no training case is answered wrongly';
     const answered = before.filter(({ result }) => result !== 'failed');
     const reply = await init.propose(parent.instructions, answered, round);
     if ('failure' in reply) {

@@ -104,7 +104,11 @@ async function untilAllEnded(queue: Queue, meanwhile: () => Promise<unknown>): P
     (await queue.list(state)[Symbol.asyncIterator]().next()).done !== true;
   for (let toldAtMs = 0; ; await sleep(1_000)) {
     try {
-      if (!((await hasAny('waiting')) || (await hasAny('working')) || (await hasAny('waiting')))) return;
+      // The waiting tasks are read twice, because a task may return from `working` between the first two
+      // reads.
+      const hasOpenTasks =
+        (await hasAny('waiting')) || (await hasAny('working')) || (await hasAny('waiting'));
+      if (!hasOpenTasks) return;
       await meanwhile();
       if (Date.now() - toldAtMs <= progressMs) continue;
       toldAtMs = Date.now();

@@ -86,7 +86,7 @@ function planEdit(
       return replaceFile(path, changed);
     }
     const leavesNothing = isUntouched ? undo.bytes === undefined : changed.length === 0;
-if (leavesNothing) rmSync(path);
+    if (leavesNothing) rmSync(path);
     else replaceFile(path, isUntouched ? Buffer.from(undo.bytes!, 'base64') : changed);
     rmSync(undoPath, { force: true });
   };

@@ -33,9 +33,7 @@ export async function showScores(runs: Runs, names: readonly string[], flags: Sc
   const { expect, field, judge, worse } = flags;
   const min = Number(flags.min ?? 0);
   const isShare = min >= 0 && min <= 1;
-  if (!isShare || flags.min === '') {
-    throw new AmpError('AMP-1502', '--min takes a share from 0 to 1.');
-  }
+  if (!isShare || flags.min === '') throw new AmpError('AMP-1502', '--min takes a share from 0 to 1.');
 
   if (worse === false && names.length < 2) {
     throw new AmpError('AMP-1502', '--no-worse compares the last batch with the first, so it needs two.');

@@ -63,7 +63,9 @@ export async function add(target: string | undefined, flags: AddFlags): Promise<
   try {
     await addTarget(target, flags);
   } catch (error) {
-    if (!(error instanceof AmpError && error.facts.needsAudience === true && mayAsk(flags))) throw error;
+    const mayAskForAudience =
+      error instanceof AmpError && error.facts.needsAudience === true && mayAsk(flags);
+    if (!mayAskForAudience) throw error;
     await addTarget(target, { ...flags, ...(await askForAudience()) });
   }
 }

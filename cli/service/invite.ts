@@ -33,9 +33,7 @@ export async function invite(label: string | undefined, flags: InviteFlags): Pro
     throw new AmpError('AMP-1502', `--uses must be from 1 to 9999, not "${flags.uses}".`);
   }
   const isUndecided = (flags.person ?? flags.serveOnly ?? flags.trusted) === undefined;
-  if (isUndecided) {
-    return invite(label, { ...flags, ...(await askForFlag(flags)) });
-  }
+  if (isUndecided) return invite(label, { ...flags, ...(await askForFlag(flags)) });
 
   const labels = readServerLabels(flags) ?? [];
   if (flags.person !== undefined) await admitFirstPerson(flags.person, flags);

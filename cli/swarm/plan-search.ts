@@ -79,7 +79,9 @@ export async function planSearch(
   // A coarse clock can give the same time in all runs.
   scoring.timing =
     flags.timing ?? (!scoring.exact && (new Set(measured.scores).size > 1 || timeUnit.test(label)));
-  const startsAtTarget = target !== undefined && (goal === 'minimize' ? measured.startScore <= target : measured.startScore >= target);
+  const startsAtTarget =
+    target !== undefined &&
+    (goal === 'minimize' ? measured.startScore <= target : measured.startScore >= target);
   if (startsAtTarget) {
     throw refuse(
       `The last commit scores ${measured.startScore}, which reaches the target already.`,
@@ -156,9 +158,9 @@ export async function planSearch(
   } else {
     note(...plan);
   }
-  if (flags.dryRun === true || !(flags.yes === true || (await confirm('Start the search?')))) {
-    return undefined;
-  }
+  if (flags.dryRun === true) return undefined;
+  const isConfirmed = flags.yes === true || (await confirm('Start the search?'));
+  if (!isConfirmed) return undefined;
   const init = {
     ...limits,
     ...readMinGain(flags),

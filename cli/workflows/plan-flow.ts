@@ -87,12 +87,12 @@ export async function listStaff(agent: Agent, flow: Flow) {
   ];
   const staff = [];
   const authors = new Map<string, string | undefined>();
-  for (const { step, count, isStrict, ...one } of sought) {
-    if (listPlaceholders(one.who).some((name) => !flow.values.has(name))) continue;
-    const who = fillIn(one.who, flow.values);
+  for (const { step, count, isStrict, ...wanted } of sought) {
+    if (listPlaceholders(wanted.who).some((name) => !flow.values.has(name))) continue;
+    const who = fillIn(wanted.who, flow.values);
     const own = steps.find(({ name }) => name === step);
     const without = own?.kind === 'review' ? [authors.get(own.review) ?? ''].filter(isDid) : [];
-    const hits = (await findFitting(agent, { ...one, who, without }, isStrict)).slice(0, count);
+    const hits = (await findFitting(agent, { ...wanted, who, without }, isStrict)).slice(0, count);
     const listed = hits.length === 0 ? [] : await agent.listAgents(hits.map(({ did }) => did));
     const found = hits.map(
       ({ did, can, isLoose }) =>

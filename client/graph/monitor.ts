@@ -186,13 +186,11 @@ export function monitorMemory(components: MonitorComponents, init: MonitorInit):
   /** Whether another agent has since made the claim, or announced it earlier in the order that all members share. */
   async function isForestalled(intention: string, text: string, change: Known): Promise<boolean> {
     const [own] = await memory.query({ ids: [intention] });
-    return (await findSame(text, change)).some(
-      (claim) =>
-        claim.body.type !== 'intention' ||
-        own === undefined ||
-        claim.at < own.at ||
-        (claim.at === own.at && compareText(claim.author, own.author) < 0),
-    );
+    return (await findSame(text, change)).some((claim) => {
+      if (claim.body.type !== 'intention' || own === undefined) return true;
+      // The earlier intention wins, and the author breaks a tie.
+      return claim.at < own.at || (claim.at === own.at && compareText(claim.author, own.author) < 0);
+    });
   }
 
   async function contribute(contributions: readonly MemoryContribution[]): Promise<void> {

@@ -158,9 +158,7 @@ export class OwnBudget {
     } catch (error) {
       const isUnknownRequest =
         error instanceof AmpError && isErrorNamed(error, 'schema') && error.facts.path === 'do';
-      if (!isUnknownRequest) {
-        throw error;
-      }
+      if (!isUnknownRequest) throw error;
 
       this.#init.onProblem(
         `Until the keepers run 0.13.0, each replica of ${this.#agent.name} has the whole budget.`,

@@ -22,9 +22,7 @@ export function keepGivenAnswers(agent: Agent, store: AgentStore = createMemoryS
   const kept = new Set([...store.keys(bucket)].sort());
   const stop = agent.on('sent', (message) => {
     const isAnswer = message.type === 'result' || message.type === 'failure' || message.type === 'decline';
-    if (kept.size === 0 || !isAnswer) {
-      return;
-    }
+    if (kept.size === 0 || !isAnswer) return;
     const key = `${message.task} ${message.fencing} ${message.to}`;
     const { amp, id, mesh, from, name, at, sig, delivery, ...said } = { delivery: undefined, ...message };
     if (kept.has(key)) store.save(bucket, key, JSON.stringify(said));

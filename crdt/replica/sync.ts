@@ -291,7 +291,7 @@ function noteOffer(state: ReplicaState, { author, epoch, seq }: Head): undefined
   const id = logId(author, epoch);
   const known = state.offered.get(id);
   const mayKeep = known === undefined ? state.offered.size < wantedMax : seq >= known.seq;
-if (mayKeep) {
+  if (mayKeep) {
     state.offered.set(id, { author, epoch, seq, atMs: state.atMs });
   }
 }
@@ -364,9 +364,7 @@ export function serveRanges(state: ReplicaState, ranges: readonly RangeRequest[]
     const log = state.log(range.author, range.epoch);
     const toSeq = Math.min(range.toSeq, log?.seq ?? -1);
     const isValidRange = range.fromSeq >= 0 && range.fromSeq <= toSeq;
-    if (log === undefined || log.isSuperseded || log.isRebuilding || !isValidRange) {
-      continue;
-    }
+    if (log === undefined || log.isSuperseded || log.isRebuilding || !isValidRange) continue;
     served += 1;
     const rows = frameRowRange(state.settings.space, range.author, range.epoch, range.fromSeq, toSeq);
     state.load(frameBucket, rows, pageRowsMax, (found) => sendPage(state, log, found, toSeq, to));

@@ -44,7 +44,7 @@ export function chooseProbes(ask: DhtQuery, spareCount: number, here: OwnLoads):
       if (own !== 'foreign' || ask.probed.has(name)) {
         probedCount += 1;
         const isAlive = own === 'foreign' ? ask.loads.has(name) : own !== undefined;
-if (isAlive) aliveCount += 1;
+        if (isAlive) aliveCount += 1;
         // Spare candidates are probed only in the first round.
         if (ask.isProbing && aliveCount >= ask.limit) break;
         continue;

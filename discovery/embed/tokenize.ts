@@ -53,9 +53,7 @@ const asciiKinds = Uint8Array.from({ length: 128 }, (_, code) => {
   const char = String.fromCharCode(code);
   const isAsciiAlphanumeric =
     (char >= 'a' && char <= 'z') || (char >= 'A' && char <= 'Z') || (char >= '0' && char <= '9');
-  if (isAsciiAlphanumeric) {
-    return wordKind;
-  }
+  if (isAsciiAlphanumeric) return wordKind;
   if (char === '+' || char === '#') return signKind;
   if (char === "'") return quoteKind;
   if (char === '$') return moneyKind;

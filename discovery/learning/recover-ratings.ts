@@ -39,7 +39,10 @@ export function dropContradicting(
   const kept = bidders.map(({ grades, own, others }) => {
     const rest = [...others].flatMap(([rater, some]) => (dissenters.has(rater) ? [] : some));
     const isAlone = contradicts(own, count(rest));
-    return grades.filter(({ job: { rater } }) => !others.has(rater) || !(isAlone || dissenters.has(rater)));
+    return grades.filter(({ job: { rater } }) => {
+      const isDistrusted = isAlone || dissenters.has(rater);
+      return !others.has(rater) || !isDistrusted;
+    });
   });
   return kept.some(({ length }, at) => length < all[at]!.length) ? kept : undefined;
 }

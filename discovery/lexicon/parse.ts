@@ -116,8 +116,6 @@ function parseWeighted(part: string, line: number): LexiconTerm {
   const [text = '', weight = '1'] = part.trim().split('*');
   const value = Number(weight);
   const isValidWeight = value > 0 && value <= 1;
-  if (!isValidWeight) {
-    throw new Error(`lexicon line ${line}: "${part.trim()}" has a wrong weight`);
-  }
+  if (!isValidWeight) throw new Error(`lexicon line ${line}: "${part.trim()}" has a wrong weight`);
   return { text: text.trim(), weight: value };
 }

@@ -71,9 +71,7 @@ export function createAttention(init: AttentionInit = {}): AttentionMachine {
   function notice(item: Noticed): readonly AttentionEffect[] {
     const known = pinned.get(item.id) ?? queue.get(item.id);
     const gainsPin = item.isPinned && !known?.isPinned;
-    if (known !== undefined && !gainsPin && known.relevance >= item.relevance) {
-      return ignore('known');
-    }
+    if (known !== undefined && !gainsPin && known.relevance >= item.relevance) return ignore('known');
     const kept = known === undefined ? item : { ...item, atMs: known.atMs };
     if (item.isPinned || known?.isPinned === true) {
       queue.delete(item.id);

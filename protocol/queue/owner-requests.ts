@@ -22,7 +22,8 @@ export function answerAboutTask(
 ): Checked<QueueAnswer> {
   const found = book.find(id);
   const isWorkers = call.request.do === 'retry' && isStateOwner(book, call);
-  if (found === undefined || !(isWorkers || maySee(call, found))) {
+  const isVisible = found !== undefined && (isWorkers || maySee(call, found));
+  if (!isVisible) {
     const what = book.name === jobsQueue ? `job ${id} of this key` : `task ${id} in the queue ${book.name}`;
     return refuse('AMP-2002', `There is no ${what}.`, 'with.id');
   }

@@ -177,7 +177,7 @@ export class GroupFinder {
     const own = this.group;
     if (own === undefined) return this.setStale(isStale);
     const isBehind = told.id === own.id ? told.term < own.term : !outranks(told, own);
-if (isBehind) return;
+    if (isBehind) return;
     if (from === told.leader) this.setStale(isStale);
     // A connected leader speaks for itself, because other nodes may not know that it has restarted.
     else if (!isStale && !this.#init.peers().some((node) => node === told.leader)) this.setStale(false);

@@ -142,9 +142,7 @@ class Generation {
       const at = slot * entryWords;
       const isFree = table[at] === 0 && table[at + 1] === 0;
       const isMatch = table[at] === high && table[at + 1] === low;
-      if (isFree || isMatch) {
-        return at;
-      }
+      if (isFree || isMatch) return at;
       slot = slot + 1 === this.#capacity ? 0 : slot + 1;
     }
   }

@@ -119,10 +119,8 @@ export function openProof({ observability: { peer }, models }: IntegrationHost) 
   let known = { version: -1, atMs: -Infinity, verdicts: [] as ShownProof['verdicts'] };
   return async ({ access }: PageViewer): Promise<ShownProof> => {
     const { version } = peer.learning.book.grades;
-    if (
-      version !== known.version &&
-      (known.verdicts.length === 0 || Date.now() > known.atMs + proofFreshMs)
-    ) {
+    const isDue = known.verdicts.length === 0 || Date.now() > known.atMs + proofFreshMs;
+    if (version !== known.version && isDue) {
       const shared = await models.list(access);
       const names = new Map<string, string | undefined>(
         peer.attachments().map(({ agent, name }) => [agent, name]),

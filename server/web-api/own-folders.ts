@@ -49,7 +49,8 @@ export async function changeOwnFolders(
   const { add, ...options } = change;
   requireWholePath(add);
   return addFolder(add, options).catch((error: unknown) => {
-    if (!(error instanceof AmpError && error.facts.needsAudience)) throw error;
+    const needsAudience = error instanceof AmpError && error.facts.needsAudience;
+    if (!needsAudience) throw error;
     throw new AmpError(error.code, `${error.what} Name people or groups, or open it to everybody.`);
   });
 }

@@ -283,9 +283,7 @@ export async function runHost({
 
     const isRecentlyReported = () =>
       text === last.published && !isRollCallWanted && now() - times.report < pauseMs;
-    if (!agent.isUp || isRecentlyReported()) {
-      return;
-    }
+    if (!agent.isUp || isRecentlyReported()) return;
     watch.publish({ report: own, isRollCall: isRollCallWanted }).catch(onProblem);
     last.published = text;
     times.report = now();

@@ -168,8 +168,9 @@ export async function searchDocuments(
   const refused: Did[] = [];
   for (const owner of owners) {
     const reply = replies.get(owner.agent);
-    const isRefused = typeof reply === 'string' ? await excludesRequester(agent, owner, delegation) : reply?.isRefused;
-if (isRefused) {
+    const isRefused =
+      typeof reply === 'string' ? await excludesRequester(agent, owner, delegation) : reply?.isRefused;
+    if (isRefused) {
       refused.push(owner.agent);
     }
   }
@@ -297,7 +298,8 @@ function listOffline(sources: readonly ListedSource[]): SearchResult['unanswered
 
 /** A summary says nothing about an owner's records. */
 function chooseFirstRound(owners: readonly Owner[], wantsRecords: boolean): readonly Owner[] {
-  const isKnown = (owner: Owner) => owner.hasSummary && !(wantsRecords && owner.hasRecords);
+  const hasWantedRecords = (owner: Owner) => wantsRecords && owner.hasRecords;
+  const isKnown = (owner: Owner) => owner.hasSummary && !hasWantedRecords(owner);
   const similarityMin = Math.min(promising.similarity, promising.shareOfBest * (owners[0]?.similarity ?? 0));
   return [
     ...owners.filter((owner) => isKnown(owner) && owner.similarity >= similarityMin).slice(0, firstRoundMax),

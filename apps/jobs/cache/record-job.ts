@@ -77,7 +77,7 @@ export function recordJob(
     for (const [at, requirement] of view.requirements.entries()) {
       claim(`part-${at}`, 'requirement', requirement.text);
       if (requirement.state === 'met') {
-      for (const by of requirement.contributions) relate(by, 'meets', `part-${at}`);
+        for (const by of requirement.contributions) relate(by, 'meets', `part-${at}`);
       }
     }
     for (const concern of view.concerns) {

@@ -138,9 +138,7 @@ export async function* readAuditLog(
         throw new Error('the agent did not sign this');
       }
       const isChainBroken = line.cut === undefined ? line.before !== before : number > 1;
-if (isChainBroken) {
-        throw new Error('a line before this one is missing or was changed');
-      }
+      if (isChainBroken) throw new Error('a line before this one is missing or was changed');
     } catch (error) {
       throw new AmpError('AMP-2105', `${file}:${number}: ${errorTextOf(error)}.`, { file, line: number });
     }

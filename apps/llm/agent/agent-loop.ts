@@ -254,9 +254,10 @@ export function createAgentLoop(parts: AgentLoopComponents): AgentLoop {
         isText && !reply.isCutOff && !isLast && turns.every(({ feedback }) => feedback === undefined);
       const feedback = mayRepair ? await thought.check?.([...begun, text].join('').trim()) : undefined;
       const mayGoOn = reply.canGoOn && !isLast && begun.length < continuationsMax;
+      const willContinue = reply.isCutOff === true && mayGoOn;
       if (feedback !== undefined) {
         callContext.onDoing?.('is correcting its answer after the check of its sources');
-      } else if (isText && !(reply.isCutOff === true && mayGoOn)) {
+      } else if (isText && !willContinue) {
         const latest = `${[...begun, text].join('').trim()}${reply.isCutOff === true ? cutOff : ''}`;
         const answer = (await undoWorseRepair(latest, turns, thought)).toWellFormed();
         if (answer.endsWith(cutOff)) {

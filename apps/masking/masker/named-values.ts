@@ -154,8 +154,9 @@ function findAfter(text: string, name: Name) {
     end = start + value.length;
 
     const candidate = { value, gap: text.slice(name.end, start), rest: text.slice(end, end + 3) };
-    const isSecretValue = label === undefined ? isOwnValue(name, candidate) : isLaterValue(name, candidate, label);
-if (isSecretValue) {
+    const isSecretValue =
+      label === undefined ? isOwnValue(name, candidate) : isLaterValue(name, candidate, label);
+    if (isSecretValue) {
       return {
         start,
         end: end + (matchAt(valueRest[/["']$/.test(signs) ? 'quoted' : 'bare'], text, end)?.[0].length ?? 0),

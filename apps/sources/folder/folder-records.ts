@@ -270,9 +270,7 @@ export function openFolderRecords(
     read(request: ReadRequest, limit: number) {
       const log = listLogs().find(({ file }) => file === request.file);
       const namesPassage = (request.page ?? request.section ?? request.digest) !== undefined;
-      if (log !== undefined && namesPassage) {
-        throw new Error('a log is read by lines');
-      }
+      if (log !== undefined && namesPassage) throw new Error('a log is read by lines');
       return log && readLines(log, request, limit);
     },
     /** For `ampmesh status`. */

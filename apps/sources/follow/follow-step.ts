@@ -359,12 +359,10 @@ export function createSourceSearch(sources: JobSources, questionText: string) {
       const leading = new Set(
         exact.filter((candidate) => !candidate.isGuess && candidate.read()).map(({ lead }) => lead.from),
       );
-      const phrases = listLeads(
-        facts,
-        first,
-        ({ kind, isFreeText }, from) =>
-          kind === 'phrase' && !leading.has(from) && !(isFreeText && guesses.has(facts[from]!.text)),
-      );
+      const phrases = listLeads(facts, first, ({ kind, isFreeText }, from) => {
+        const isFromGuess = () => isFreeText && guesses.has(facts[from]!.text);
+        return kind === 'phrase' && !leading.has(from) && !isFromGuess();
+      });
       const alike = mayGuess || sources.hasRecords ? await lookUp(facts, phrases) : [];
       waiting.push(...exact, ...choosePhrases(alike));
       return takeBest(facts, Math.min(room, stepFactsMax));

@@ -58,10 +58,8 @@ export async function locatePositions(
   const heads = new Map<LogFile, readonly number[]>();
 
   async function forEach(some: readonly LogFile[], act: (file: LogFile) => Promise<void>): Promise<void> {
-    for (const file of some.filter(({ start, copyOf, error }) => {
-      const isUntouched = (start ?? copyOf ?? error) === undefined;
-      return isUntouched;
-    })) {
+    const untouched = some.filter(({ start, copyOf, error }) => (start ?? copyOf ?? error) === undefined);
+    for (const file of untouched) {
       await act(file).catch((error: unknown) => {
         file.error = error;
       });

@@ -82,8 +82,8 @@ async function openEntry(input: Input, order: OpenOrder): Promise<OperationReply
     bytesMax: Infinity,
     pastBytes: 0,
     add(entry) {
-      const isAtPlace = () => line === undefined ? isWanted(entry.place) : entry.line === line;
-if (found.length < entriesMax && (isAtPlace())) {
+      const isAtPlace = () => (line === undefined ? isWanted(entry.place) : entry.line === line);
+      if (found.length < entriesMax && isAtPlace()) {
         found.push(toRecord(entry));
       }
       if (found.length > 0) collector.needles = [];

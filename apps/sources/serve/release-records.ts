@@ -44,10 +44,9 @@ export async function releaseRecords(
         record.identifier !== undefined &&
         !hasWhole(text, record.identifier) &&
         !hasPart(text, record.identifier);
-      if (
-        isProbe ||
-        (matcher !== undefined && matcher.score(toMatchedText({ ...record, text })).share < record.score!)
-      ) {
+      const hasLostScore = () =>
+        matcher !== undefined && matcher.score(toMatchedText({ ...record, text })).share < record.score!;
+      if (isProbe || hasLostScore()) {
         continue;
       }
       const place = record.place && oneLine(record.place, 300);

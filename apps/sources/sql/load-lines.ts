@@ -38,7 +38,7 @@ export async function loadLines(context: QueryContext): Promise<boolean> {
     );
   }
   const lacksRows = names.tables.has('requests') ? !hasRequests : inputs.length === 0;
-if (lacksRows) return false;
+  if (lacksRows) return false;
 
   const paths = segments.filter((segment) => isWanted(segment, context)).map(({ path }) => path);
   const { contains } = order.request;

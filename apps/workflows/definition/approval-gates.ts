@@ -31,8 +31,10 @@ export function findApprovalGates({ steps }: Pick<Flow, 'steps'>): ReadonlyMap<s
     const bypassed = new Map<string, string>();
     for (const approval of required) {
       // A side effect merges only real alternatives: a step that always runs would open the gate every time.
-      const isOtherBranch = (name: string) =>
-        gates.get(name)?.required.has(approval) === false && !(hasEffect(step) && isAlwaysRun(name, steps));
+      const isOtherBranch = (name: string) => {
+        const opensGateAlways = () => hasEffect(step) && isAlwaysRun(name, steps);
+        return gates.get(name)?.required.has(approval) === false && !opensGateAlways();
+      };
       const branch = inputs.has(approval) ? undefined : step.after.find(isOtherBranch);
       const condition = step.if?.find((written) => handlesRefusal(written, approval, step));
       if (condition === undefined && branch === undefined) continue;

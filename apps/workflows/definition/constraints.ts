@@ -37,10 +37,8 @@ export function findBreach(must: string, { steps, earlier }: Flow): string | und
 export function isAlwaysRun(step: string, steps: readonly FlowStep[]): boolean {
   const always = new Set<string>();
   for (const { name, after, if: conditions } of steps) {
-    if (
-      conditions === undefined &&
-      (after.length === 0 || after.some((earlierName) => always.has(earlierName)))
-    ) {
+    const followsAlwaysRun = after.length === 0 || after.some((earlierName) => always.has(earlierName));
+    if (conditions === undefined && followsAlwaysRun) {
       always.add(name);
     }
   }

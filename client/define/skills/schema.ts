@@ -150,6 +150,7 @@ export function adapt(
     return /^[A-Za-z\d+/]*={0,2}$/.test(value) && value.length % 4 === 0 ? fromBase64(value) : value;
   }
   if (Number.isSafeInteger(value) && native === 'bigint') return BigInt(value as number);
+  // A bigint becomes a number only if it loses no digit.
   if (
     typeof value === 'bigint' &&
     native === undefined &&
@@ -177,9 +178,10 @@ export function adapt(
     Object.hasOwn(schema.properties ?? {}, key) &&
     !schema.required?.includes(key) &&
     !allowsNull(root, schema.properties![key]!);
+  const isDropped = (key: string) => dropsUnknown && isUnknown(schema, key);
   return Object.fromEntries(
     Object.entries(value)
-      .filter(([key, field]) => !(dropsUnknown && isUnknown(schema, key)) && !isAbsent(key, field))
+      .filter(([key, field]) => !isDropped(key) && !isAbsent(key, field))
       .map(([key, field]) => [key, adapt(root, field, dropsUnknown, fieldOf(schema, key) ?? {})]),
   );
 }

@@ -136,7 +136,7 @@ export async function reserveStorage(
   const { config, state } = info;
   const isUnlimited = config.max_bytes <= 0;
   const isAsWanted = isUnlimited ? !limits.isLimited : !isReserved(config);
-if (isAsWanted) return info;
+  if (isAsWanted) return info;
   const spare = hasSpare ? findSpareBytes(limits, config.num_replicas) : 0;
   const wanted = Math.min(limits.streamBytesMax, Math.max(2 * neededBytes + spare, 1.25 * state.bytes));
   const isShort = config.max_bytes < Math.min(wanted, (hasSpare ? 1.3 : 1) * neededBytes + spare / 2);

@@ -136,7 +136,8 @@ export class InstanceTable {
     const scope = scopeOf(grant);
     const atMs = this.#parts.clock.nowMs();
     const known = this.#grants.get(scope);
-    const { serial, issuers } = known !== undefined && known.serial >= grant.serial ? known : grant;
+    const latestGrant = known !== undefined && known.serial >= grant.serial ? known : grant;
+    const { serial, issuers } = latestGrant;
     const newest = { serial, issuers, atMs };
     this.#save(buckets.grants, this.#grants, scope, newest);
     if (known === undefined || known.serial === serial) return newest;

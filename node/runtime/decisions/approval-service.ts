@@ -320,7 +320,8 @@ export function createApprovalService(
     }
     const operator = findOperator();
     const at = core.clock.nowMs();
-    const approval = option === undefined ? undefined : signApproval(pending, operator, { option, reason, at });
+    const approval =
+      option === undefined ? undefined : signApproval(pending, operator, { option, reason, at });
     const answered: PendingApproval = {
       ...pending,
       answer: { ...given, approver, at, ...(approval === undefined ? {} : { approval }) },

@@ -111,11 +111,8 @@ export function createCallReader(
     [id = '', callerText = '', text = '']: readonly string[],
   ): Checked<QueueCall> {
     const caller = readCaller(callerText);
-    if (
-      caller === undefined ||
-      (caller.attachment.node !== node && !mayForward(node)) ||
-      hasExpired(caller.attachment)
-    ) {
+    const isFromWrongNode = caller !== undefined && caller.attachment.node !== node && !mayForward(node);
+    if (caller === undefined || isFromWrongNode || hasExpired(caller.attachment)) {
       return refuse('AMP-1101', 'The agent is not connected to the node that sent this request for it.');
     }
     const json = readJsonObject(text);

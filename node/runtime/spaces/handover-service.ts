@@ -376,7 +376,7 @@ export class HandoverService {
       if (record !== undefined && removedIn(record, did) === record.version) hold.accepted.delete(space);
     }
     for (const [did, handover] of [...this.#waiting]) {
-    if (handover.versions.has(space)) this.#settle(did, handover);
+      if (handover.versions.has(space)) this.#settle(did, handover);
     }
     for (const [did, hold] of [...this.#held]) if (hold.bySpace.has(space)) this.#release(did);
   }

@@ -60,8 +60,8 @@ export class OperatorLog {
     const { node, isOperator, at, signer, sig, mesh } = record;
     const known = this.#latest(node);
     // The signature breaks a tie, so that all nodes keep the same record.
-const isOutdated = known !== undefined && (at === known.at ? sig <= known.sig : at < known.at);
-if (isOutdated) return accept(undefined);
+    const isOutdated = known !== undefined && (at === known.at ? sig <= known.sig : at < known.at);
+    if (isOutdated) return accept(undefined);
     if (mesh !== this.#core.mesh || !this.has(signer)) {
       return refuse(
         'AMP-1603',

@@ -130,11 +130,8 @@ function describeFailure(peer: MeshPeer, error: unknown) {
 /** The advice in the error is for the command line. */
 function explain(peer: MeshPeer, error: unknown): string {
   if (!(error instanceof AmpError)) return reasonOf(error);
-  if (
-    !isErrorNamed(error, 'nobody-offered') ||
-    (Array.isArray(error.facts.troubles) && error.facts.troubles.length > 0) ||
-    error.facts.skills
-  ) {
+  const hasTroubles = Array.isArray(error.facts.troubles) && error.facts.troubles.length > 0;
+  if (!isErrorNamed(error, 'nobody-offered') || hasTroubles || error.facts.skills) {
     return error.what;
   }
 

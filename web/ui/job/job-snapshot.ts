@@ -18,14 +18,10 @@ export function momentOf(story: JobStory, atMs: number) {
   const contributions = listCurrent(view);
   const offers = notes.filter(({ kind }) => kind === 'offer');
   const over = judgeJob(view, { deadlineAtMs: atMs }, atMs).over!;
-  // Quoted passages need no review.
   const answer = composeAnswer({
     ...over,
-
-    unmet: over.unmet.filter(({ id, why }) => {
-      const isQuotedPassage = why === 'not-reviewed' && id.startsWith(passagesPart);
-      return !isQuotedPassage;
-    }),
+    // Quoted passages need no review.
+    unmet: over.unmet.filter(({ id, why }) => why !== 'not-reviewed' || !id.startsWith(passagesPart)),
     view,
     contributions,
     offers: offers.map(({ agent, confidence = 0, similarity, text = '', spent }) => ({

@@ -117,9 +117,8 @@ function hasSameSign(claimed: Fact, stated: Fact, hasOwnWords: boolean): boolean
 
 /** Whether two numbers are equal after scales and units are converted, whatever their signs. */
 export function isSameAmount(claimed: Fact, stated: Fact): boolean {
-  if (stated.form === 'day' && (claimed.units !== undefined || claimed.scales?.includes(1) === false)) {
-    return false;
-  }
+  const hasUnitOrScale = claimed.units !== undefined || claimed.scales?.includes(1) === false;
+  if (stated.form === 'day' && hasUnitOrScale) return false;
   return listRatios(claimed.units, stated).some((ratio) =>
     stated.readings.some((reading) =>
       reading.length > 15 || Number.isNaN(Number(reading))

@@ -319,13 +319,8 @@ function deriveDate(fact: Fact, dates: readonly Fact[], numbers: readonly Fact[]
           const ends = listDays(date, dates, isMonth ? 1 : undefined).map((ms) =>
             kind === 'hours' ? ms + (amount * dayMs) / 24 : addMonths(ms, amount),
           );
-          if (
-            ends.some(
-              (ms) =>
-                isWanted(ms) ||
-                (kind === 'months' && !date.readings[0]?.endsWith('*') && isWanted(ms - sign * dayMs)),
-            )
-          ) {
+          const mayEndDayBefore = kind === 'months' && !date.readings[0]?.endsWith('*');
+          if (ends.some((ms) => isWanted(ms) || (mayEndDayBefore && isWanted(ms - sign * dayMs)))) {
             return {
               formula: `${date.text} ${sign > 0 ? '+' : '−'} ${nameOf(duration)}`,
               operands: [date, duration],

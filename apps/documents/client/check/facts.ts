@@ -167,10 +167,10 @@ export function findFacts(
     toFact(at, text, [String(value)], 'word'),
   );
   const groups = (isSource ? digits : [])
-    .filter(
-      ({ text: whole, units, isInTable, scales }) =>
-        !units && scales?.includes(1) && (whole.includes(' ') || (isInTable && whole.includes(','))),
-    )
+    .filter(({ text: whole, units, isInTable, scales }) => {
+      const mayBeSeveral = whole.includes(' ') || (isInTable && whole.includes(','));
+      return !units && scales?.includes(1) && mayBeSeveral;
+    })
     .flatMap(({ text: whole }) => whole.split(/[ ,]/))
     .map(
       (part): Fact => ({
@@ -264,18 +264,20 @@ function readAround(before: string, number: string, after: string) {
   /** Consumes the next word or two, if `find` knows them. */
   function take<T>(find: (word: string) => T | undefined, skippedMax = 0): T | undefined {
     for (let from = rest, skipped = 0; skipped <= skippedMax; skipped += 1) {
-      const [first = '', singleWord = ''] = nextWord.exec(from) ?? [];
-      const [second = '', two = ''] = nextWord.exec(from.slice(first.length)) ?? [];
+      const [first = '', firstWord = ''] = nextWord.exec(from) ?? [];
+      const [second = '', secondWord = ''] = nextWord.exec(from.slice(first.length)) ?? [];
       const length =
-        two !== '' && find(singleWord + two) !== undefined ? (first + second).length : first.length;
+        secondWord !== '' && find(firstWord + secondWord) !== undefined
+          ? (first + second).length
+          : first.length;
       let found: ReturnType<typeof find> | undefined;
-      if (length > first.length) found = find(singleWord + two);
-      else if (singleWord !== '') found = find(singleWord);
+      if (length > first.length) found = find(firstWord + secondWord);
+      else if (firstWord !== '') found = find(firstWord);
 
       from = from.slice(length);
       if (found !== undefined) rest = from;
       // A short word begins another phrase, as in "45 for years", and a plural is the thing that is counted.
-      if (found !== undefined || /^.{0,4}$|s$/u.test(singleWord)) return found;
+      if (found !== undefined || /^.{0,4}$|s$/u.test(firstWord)) return found;
     }
     return undefined;
   }

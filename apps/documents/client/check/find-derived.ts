@@ -67,12 +67,13 @@ export function findDerived(
             form !== 'day' && form !== 'group' && (units || noun || isInTable || text.length > 1);
           return kind === 'date' || isAmount;
         });
-        const hasProse = /\p{L}{4}.* \p{L}{4}/u.test(claim);
-        const looksCalculated = amounts.length === 2 || hasOwnWords || claimed.length > 1 || !hasProse;
+        const hasProse = () => /\p{L}{4}.* \p{L}{4}/u.test(claim);
+        const looksCalculated = () =>
+          amounts.length === 2 || hasOwnWords || claimed.length > 1 || !hasProse();
         const mayHide =
           isLateRound &&
           findNamesakes(fact, stated).length === 0 &&
-          (isPrecise || (!isCopy && looksCalculated));
+          (isPrecise || (!isCopy && looksCalculated()));
         // The operands may be copied from a table in thousands, without its scale.
         const scales = [...new Set(stated.flatMap((fact) => (fact.scales?.includes(1) ? fact.scales : [])))];
         const scaled = {

@@ -61,8 +61,9 @@ export function keepRows(records: readonly Row[], init: RowsInit): Rows {
       break;
     }
     // In a single column of numbers or dates, a blank line is a missing value.
-    const isBlankRow = width > 1 ? record.every(isMissing) : frame.kinds[0] === 'text' && countFilled(record) === 0;
-if (isBlankRow) {
+    const isBlankRow =
+      width > 1 ? record.every(isMissing) : frame.kinds[0] === 'text' && countFilled(record) === 0;
+    if (isBlankRow) {
       odd.blank += 1;
       continue;
     }
@@ -158,9 +159,7 @@ function endOfRows(
   const isApart = start > first && records.slice(start, end).some(isRule);
   const below = records.slice(start, end).filter((record) => !isRule(record));
   const areFooters = () => isApart || below.every((record) => record.length < width || isBalance(record));
-  if (below.length === 0 || !areFooters()) {
-    return end;
-  }
+  if (below.length === 0 || !areFooters()) return end;
   notes.push(`${countOf(below.length, 'line')} below the table left out.`);
   // In a table of texts, nothing tells a footnote from a row.
   const isText = kinds.every((kind) => kind === 'text');
@@ -192,6 +191,8 @@ function isNote(record: readonly string[], width: number): boolean {
   const filled = countFilled(record);
   if (width < 2 || isRule(record)) return width > 1;
   const text = record.find((cell) => cell.trim() !== '')!;
+  // A note begins with a footnote mark, a fence or a label such as `Source:`, or is a single cell of several
+  // words.
   return (
     /^\s*(?:[*†‡]|```|\p{L}[\p{L}\s]{1,20}:)/u.test(text) ||
     (filled === 1 && /\p{L}.*[\s:]|\d\s+\p{L}/u.test(text))

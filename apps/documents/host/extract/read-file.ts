@@ -197,10 +197,8 @@ export async function readContent(
   if (/^(pdf|docx|xlsx|pptx|od[tsp]|zip|epub)$/.test(extension)) {
     throw new Unreadable('is damaged: its content does not match its name');
   }
-  if (
-    extension === 'mbox' ||
-    (extension !== 'eml' && /^From \S+ [^\n]*\d\d:\d\d[^\n]*\n[\w-]+:/.test(head))
-  ) {
+  const beginsLikeMailbox = () => /^From \S+ [^\n]*\d\d:\d\d[^\n]*\n[\w-]+:/.test(head);
+  if (extension === 'mbox' || (extension !== 'eml' && beginsLikeMailbox())) {
     return (await import('./read-mail.ts')).readMbox(bytes);
   }
   if (/^(eml|mht(ml)?)$/.test(extension) || isMail(extension, head)) {

@@ -134,11 +134,8 @@ export async function followClues<One extends Holder>(
       }),
     );
     for (const [at, roundEntry] of round.entries()) {
-      if (
-        !add(replies[at]!, roundEntry.clue, Math.min(1, roundEntry.score / bestScore) ** inheritedExponent)
-      ) {
-        cut.push(roundEntry);
-      }
+      const strength = Math.min(1, roundEntry.score / bestScore) ** inheritedExponent;
+      if (!add(replies[at]!, roundEntry.clue, strength)) cut.push(roundEntry);
     }
     fruitless.push(...round.filter((_, at) => replies[at]!.length === 0));
     if (followed === facts.length && round.length === 0) break;

@@ -59,10 +59,8 @@ export async function poolFacts(
   const calls = createCalls(run, offers, brief, followed);
   const { isWanted, alone } = judgeBids(init, offers, brief);
   const colleagues = offers.filter(isColleague);
-  if (
-    !isWanted &&
-    (colleagues.length === 0 || (brief.passages ?? brief.facts ?? followed?.weakPassages[0]) === undefined)
-  ) {
+  const lacksMaterial = (brief.passages ?? brief.facts ?? followed?.weakPassages[0]) === undefined;
+  if (!isWanted && (colleagues.length === 0 || lacksMaterial)) {
     return undefined;
   }
   // A guest has no calls.

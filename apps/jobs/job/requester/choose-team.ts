@@ -70,11 +70,8 @@ export function checkTeamOptions(
   const refuse = (message: string): never => {
     throw new AmpError('AMP-1502', message);
   };
-  if (
-    vote !== undefined &&
-    vote !== 'auto' &&
-    !(Number.isInteger(vote) && vote >= 2 && vote <= teamSizeMax)
-  ) {
+  const isVoterCount = typeof vote === 'number' && Number.isInteger(vote) && vote >= 2 && vote <= teamSizeMax;
+  if (vote !== undefined && vote !== 'auto' && !isVoterCount) {
     refuse(`The number of voters must be a whole number from 2 to ${teamSizeMax}, or "auto".`);
   }
   const isNotOneFixedVote = vote === 'auto' || (vote !== undefined && each !== undefined);

@@ -131,9 +131,7 @@ export function createModelCalls(parts: ModelCallsComponents): ModelCalls {
         return attempt === 1 ? answer : { ...answer, isShortened: true };
       } catch (error) {
         const isPromptCut = error instanceof AmpError && error.facts.isPromptCut;
-        if (!isPromptCut || attempt === fitAttemptsMax) {
-          throw error;
-        }
+        if (!isPromptCut || attempt === fitAttemptsMax) throw error;
         parts.onProblem(`sends a shorter prompt: ${error.what}`);
         window = Math.floor(Math.min(window, whole / promptShare) * shrinkFactor);
       }

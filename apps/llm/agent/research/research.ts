@@ -54,9 +54,7 @@ export async function canResearch(member: Member): Promise<boolean> {
   const { models, documents } = member.init;
   const hasMaterial = research !== undefined || listAttachedTables(member).length > 0;
   const hasOtherMethod = (vote ?? each ?? isFrugal) !== undefined;
-  if (!hasMaterial || hasOtherMethod || documents?.share === 'answers') {
-    return false;
-  }
+  if (!hasMaterial || hasOtherMethod || documents?.share === 'answers') return false;
   const able = models
     .filter(({ isFallback }) => !isFallback)
     .map(async ({ tools, call }) => tools ?? call.canCallTools?.());

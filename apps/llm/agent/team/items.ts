@@ -145,10 +145,8 @@ export function untilItemsDone(
       view.intentions.some(isAbout) ||
       view.gaveUps.some((gaveUp) => gaveUp.agent === member.self && isAbout(gaveUp));
     const isOver = listClosed(member, batch).size >= count || hasBegun;
-    return (
-      listResults(member, batch).size >= count ||
-      (isOver && !runningIntentions(view, Date.now()).some(isAbout))
-    );
+    const isAnyoneWorking = () => runningIntentions(view, Date.now()).some(isAbout);
+    return listResults(member, batch).size >= count || (isOver && !isAnyoneWorking());
   });
 }
 

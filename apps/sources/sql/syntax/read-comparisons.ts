@@ -105,9 +105,8 @@ async function readConstant(
   const text = String(value);
   // A text takes the type of what it is compared with, which in a list may be another constant.
   const isLiteral = textOf(node) !== undefined && (type === 'TIMESTAMP' || textOf(node) === text);
-  if (!isExact || !(isLiteral || family.types.test(String(ownType))) || !family.form.test(text)) {
-    return undefined;
-  }
+  const isOfFamily = () => isLiteral || family.types.test(String(ownType));
+  if (!isExact || !isOfFamily() || !family.form.test(text)) return undefined;
   // The server has the values before masking, so it could confirm a guessed credential.
   return hasMask(await maskCredentials(text)) ? undefined : text;
 }

@@ -104,9 +104,7 @@ async function selectForReader(
 ): Promise<RowSelection> {
   const isAlone = select.from_table === from && from.column_name_alias!.length === 0;
   const isUnpadded = () => isAlone || listUnpadded(select.from_table).includes(from);
-  if (dependsOnContext(select) || !isUnpadded()) {
-    return { anyOf: [[]] };
-  }
+  if (dependsOnContext(select) || !isUnpadded()) return { anyOf: [[]] };
 
   const isOwn = createColumnTest(select, from, names);
   const findColumn = (node: Syntax) =>

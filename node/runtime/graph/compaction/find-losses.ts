@@ -73,7 +73,10 @@ export function findLosses(core: PeerCore, space: MemorySpace, replaced: Replace
   }
 
   const uncopied = [...readEntries(core, space, replaced).values()]
-    .filter(({ key, mark }) => mark.seq > lastSeq || !(isCheckedCopy(checkpoint) || copied.has(key)))
+    .filter(({ key, mark }) => {
+      const isCopied = () => isCheckedCopy(checkpoint) || copied.has(key);
+      return mark.seq > lastSeq || !isCopied();
+    })
     .filter((entry) => isAlive(entry, core.clock.nowMs()));
   if (uncopied.length === 0) return [];
 

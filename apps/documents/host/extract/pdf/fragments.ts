@@ -94,9 +94,10 @@ export function attachSigns(fragments: readonly Fragment[]): Fragment[] {
       gap < 2 &&
       !isFirst &&
       gapBetween(last, next) < gapBetween(joined.at(-2)!, last);
+    const isListMarker = () => isFirst && gap < 4 && marker.test(last.text) && !isNumeric(next.text);
     if (isSign) {
       joined[joined.length - 1] = cover(last, next, last.text + next.text);
-    } else if (isBoxOfNext || (isFirst && gap < 4 && marker.test(last.text) && !isNumeric(next.text))) {
+    } else if (isBoxOfNext || isListMarker()) {
       joined[joined.length - 1] = {
         ...cover(last, next, `${last.text} ${next.text}`),
         font: next.font,

@@ -104,9 +104,7 @@ function continues(paragraph: readonly Row[], row: Row, stepMax: number): boolea
   const b = row.cells[0]!;
   if (row.top - above.bottom > stepMax * row.size || Math.abs(a.size - b.size) > 0.12 * b.size) return false;
   const isAside = /^\(.*\)$/.test(b.text) && !/\p{Ll}{3}/u.test(a.text) && a.text[0] !== '(';
-  if (/^[•◦▪■●]/.test(b.text) || isAside) {
-    return false;
-  }
+  if (/^[•◦▪■●]/.test(b.text) || isAside) return false;
   // An item begins like `1. Scope`, `2.3 Scope` or `(a) Scope`.
   const isItem = ({ cells }: Row) => /^(\d+\.|\d+(\.\d+)+\.?|\(?\w{1,3}\)) \p{Lu}/u.test(cells[0]!.text);
   const isNextItem = isItem(paragraph[0]!) && Math.abs(paragraph[0]!.cells[0]!.left - b.left) < 0.1 * b.size;

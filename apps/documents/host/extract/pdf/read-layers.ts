@@ -84,9 +84,7 @@ export async function readLayers(
     };
     const isField = annotation.subtype === 'Widget';
     const isFilledIn = isField || annotation.subtype === 'FreeText';
-    if (isFilledIn && at < annotationsMax && insertBesideLabel(upright, text, box)) {
-      continue;
-    }
+    if (isFilledIn && at < annotationsMax && insertBesideLabel(upright, text, box)) continue;
     const label = isField ? `${annotation.alternativeText || annotation.fieldName}: ` : '';
     notes.push({ text: label + text, left: 0, right: 1, y: 100 * notes.length, size: 1, font: '' });
   }

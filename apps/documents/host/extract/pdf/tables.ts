@@ -72,10 +72,9 @@ function findEnd(rows: readonly Row[], start: number): number {
       const isValues = row.cells.slice(1).some(({ text }) => isAmount(text));
       // After a distance, a row without values is the header of the next table.
       const isNames = row.cells.length > 2 || first.left > lastFull.cells[0]!.right;
-      const endsTable = () => hasAmounts ? isNames && (gap > 2.4 || at > end) : at > end && end === start + 1;
-if (!isValues && (endsTable())) {
-        break;
-      }
+      const endsTable = () =>
+        hasAmounts ? isNames && (gap > 2.4 || at > end) : at > end && end === start + 1;
+      if (!isValues && endsTable()) break;
       // In a table without amounts, only the distance shows that a lone line is the caption of the next table.
       const stepTo = (index: number) => rows[index]!.top - rows[index - 1]!.bottom;
       if (!isValues && at > end && end > start + 1 && stepTo(end) > 1.25 * stepTo(start + 1)) break;
