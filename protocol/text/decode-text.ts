@@ -72,7 +72,6 @@ function detectEncoding(bytes: Uint8Array): {
 /** Reads the stray bytes of a UTF-8 file in another encoding. Returns `undefined` if they are more than a fifth. */
 function repairUtf8(bytes: Uint8Array, other: string): Decoded | undefined {
   const counts = { valid: 0, stray: 0 };
-  // Matches a UTF-8 sequence of two, three or four bytes, or else a single stray byte.
   const sequences = /[\xc2-\xdf][\x80-\xbf]|[\xe0-\xef][\x80-\xbf]{2}|[\xf0-\xf4][\x80-\xbf]{3}|[\x80-\xff]/g;
   // With one character for each byte, a regular expression finds the sequences.
   const text = new TextDecoder('utf-16le').decode(new Uint16Array(bytes)).replace(sequences, (found, at) => {
