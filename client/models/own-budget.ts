@@ -156,9 +156,9 @@ export class OwnBudget {
     try {
       return (await this.#link.call<HoldAnswer>('spend', { ...request, period, known: spent })).items[0];
     } catch (error) {
-      if (!(error instanceof AmpError && isErrorNamed(error, 'schema') && error.facts.path === 'do')) {
-        throw error;
-      }
+      const isUnknownRequest =
+        error instanceof AmpError && isErrorNamed(error, 'schema') && error.facts.path === 'do';
+      if (!isUnknownRequest) throw error;
 
       this.#init.onProblem(
         `Until the keepers run 0.13.0, each replica of ${this.#agent.name} has the whole budget.`,

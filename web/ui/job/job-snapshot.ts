@@ -21,7 +21,7 @@ export function momentOf(story: JobStory, atMs: number) {
   const answer = composeAnswer({
     ...over,
     // Quoted passages need no review.
-    unmet: over.unmet.filter(({ id, why }) => !(why === 'not-reviewed' && id.startsWith(passagesPart))),
+    unmet: over.unmet.filter(({ id, why }) => why !== 'not-reviewed' || !id.startsWith(passagesPart)),
     view,
     contributions,
     offers: offers.map(({ agent, confidence = 0, similarity, text = '', spent }) => ({
