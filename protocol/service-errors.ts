@@ -47,7 +47,7 @@ export const serviceErrors = {
   },
   'AMP-2014': {
     name: 'partitions-refused',
-    todo: 'See "Partitions" in docs/reference/queues.md. A queue with one partition supports everything.',
+    todo: 'See "Partitions" in docs/queues.md. A queue with one partition supports everything.',
   },
   'AMP-2601': {
     name: 'bad-flow',

@@ -18,7 +18,7 @@ export function addDocumentCommands(program: Command): void {
     .summary('let the mesh search a folder; the files stay on this machine')
     .addHelpText(
       'before',
-      'Examples:\n  ampmesh share ./contracts       serves passages until Ctrl-C; see docs/documents.md\n  ampmesh add ./contracts         keeps the folder shared, also after a reboot\n',
+      'Examples:\n  ampmesh share ./contracts       serves passages until Ctrl-C; see docs/asking.md#search-documents\n  ampmesh add ./contracts         keeps the folder shared, also after a reboot\n',
     )
     .option(
       '--name <name>',

@@ -39,7 +39,7 @@ export function addPeopleCommands(program: Command): void {
   ampmesh people add dana --machine laptop    everything on that node acts for Dana
   ampmesh people remove dana
 
-See docs/private-folders.md.
+See docs/set-up-a-team.md#keep-sources-private.
 `,
     );
   withOperatorFlags(people.command('list', { isDefault: true }).summary('list the people and guests')).action(

@@ -29,7 +29,7 @@ const examples = `Examples:
   ampmesh query --whole "SELECT country, median(bytes) FROM requests JOIN customers ON username = login GROUP BY ALL"
   ampmesh query "SELECT count(*) FROM lines"    one result for each source
 
-It exits with 1 if a machine, a file or a part of the result is missing. See docs/query.md.
+It exits with 1 if a machine, a file or a part of the result is missing. See docs/sources.md#query-all-machines.
 `;
 
 export function addQueryCommand(program: Command): void {

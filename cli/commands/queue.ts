@@ -339,7 +339,7 @@ async function listTasks({ agent, queue, flags }: Asked): Promise<void> {
   if (flags.errors === true && flags.json !== true) printErrors(tasks);
   else printTasks(await labelByValues(queue, tasks), flags);
   if (isStateQueue(queue.name) && flags.operator !== true && flags.json !== true) {
-    note('Add --operator to list the calls of all callers, including those of "tools call".');
+    note('Add --operator to list the calls of all callers, including those of "ampmesh call".');
   }
 }
 

@@ -32,5 +32,5 @@ export async function postToSources<Result>(
       todo,
     );
   }
-  throw new AmpError(code, String(error), {}, undefined, 'See docs/query.md.');
+  throw new AmpError(code, String(error), {}, undefined, 'See docs/sources.md#query-all-machines.');
 }

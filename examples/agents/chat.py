@@ -1,4 +1,4 @@
-# In a new project, run `ampmesh agent dev examples/chat.py`, and then `ampmesh tools call chat Hello --key ada`.
+# In a new project, run `ampmesh agent dev examples/chat.py`, and then `ampmesh call chat Hello --key ada`.
 from collections.abc import AsyncIterator
 
 from ampmesh import Agent, Skill, State, Task

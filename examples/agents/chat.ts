@@ -1,4 +1,4 @@
-// In a new project, run `ampmesh agent dev examples/chat.ts`, and then `ampmesh tools call chat Hello --key ada`.
+// In a new project, run `ampmesh agent dev examples/chat.ts`, and then `ampmesh call chat Hello --key ada`.
 import { defineAgent, defineSkill } from 'ampmesh';
 
 const state = { name: 'conversation', initial: { turns: [] as string[] } };

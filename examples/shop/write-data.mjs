@@ -1,4 +1,4 @@
-// Writes two hours of an invented shop's logs, tables and tickets into ./shop, for docs/tutorial-data.md.
+// Writes two hours of an invented shop's logs, tables and tickets into ./shop, for docs/sources.md.
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 

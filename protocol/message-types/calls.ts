@@ -10,7 +10,7 @@ export const callTypes = {
     fields: callFields.call,
     example: { ...head, skill: 'count', value: { text: 'one two' }, timeoutMs: 60_000 },
     effect:
-      'Calls a skill of the agent in `to`. It arrives with `from` and `name`, and is answered with one `call_reply`. See [typed skills and calls](#typed-skills-and-calls).',
+      'Calls a skill of the agent in `to`. It arrives with `from` and `name`, and is answered with one `call_reply`. See [typed skills and calls](../../protocol/calls/README.md#typed-skills-and-calls).',
   }),
   call_reply: withNode({
     fields: callFields.call_reply,

@@ -18,7 +18,7 @@ export const queryTypes = {
     },
     example: { request: 'q1', what: 'discover', text: 'draw a chart', limit: 3 },
     effect:
-      'Asks the node for data. The node replies with a `found` message. The field `what` selects the kind of data. The section [Query kinds](#query-kinds) lists its values. With `watch: true`, a node with the feature `calls` sends one `event` with the subscription `directory` when capabilities next change.',
+      'Asks the node for data. The node replies with a `found` message. The field `what` selects the kind of data. The section [Query kinds](../../protocol/README.md#query-kinds) lists its values. With `watch: true`, a node with the feature `calls` sends one `event` with the subscription `directory` when capabilities next change.',
   }),
   found: withNode({
     fields: {

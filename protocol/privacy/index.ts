@@ -1,6 +1,6 @@
 /**
  * Access: who an agent acts for, who may do what with a part, and how a job's members prove their requester's
- * permissions. `docs/access.md` and `docs/private-folders.md` describe it.
+ * permissions. `docs/access.md` and `docs/set-up-a-team.md` describe it.
  */
 export {
   type AudienceRule,

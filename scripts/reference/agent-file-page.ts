@@ -10,12 +10,12 @@ const descriptions: Descriptions = {
     'Up to 16 typical requests for this agent. These examples help [semantic search](../semantic-search.md) to find the agent.',
   instructions: 'The system prompt.',
   knowledge:
-    "A folder of [documents](../documents.md) that the agent uses to answer questions. Give the folder's path, or a map with the fields below.",
+    "A folder of [documents](../asking.md#search-documents) that the agent uses to answer questions. Give the folder's path, or a map with the fields below.",
   'knowledge.folder': 'Path of the folder.',
   'knowledge.share':
     "With `passages`, other agents get the passages that match their search. With `files`, readers can also open the original files. With `answers`, other agents get only the answers that this agent's LLM writes.",
   'knowledge.with':
-    'Makes the folder [private](../private-folders.md): only these people, groups and DIDs may search it. By default, everybody in the mesh may. Removing this field does not open a private folder again.',
+    'Makes the folder [private](../set-up-a-team.md#keep-sources-private): only these people, groups and DIDs may search it. By default, everybody in the mesh may. Removing this field does not open a private folder again.',
   'knowledge.readers':
     'Whose LLM agents may read a private folder, besides those of its owner and of the person who asks.',
   'knowledge.hosted': 'If `false`, agents with a hosted model may not read the private folder.',
@@ -105,11 +105,11 @@ const descriptions: Descriptions = {
   'workspace.memoryMiB': 'Memory limit for all processes of one sandboxed command. The default is 4096.',
   'workspace.timeout': 'Time limit of one command, in seconds.',
   search:
-    'If `true`, the LLM has the tools that search shared [documents](../documents.md) even when a job does not call for research.',
+    'If `true`, the LLM has the tools that search shared [documents](../asking.md#search-documents) even when a job does not call for research.',
   mesh: 'Lets the LLM use the [knowledge graph, traces and queues](agent-kinds.md) through built-in tools. Give `true` for all these tools, or a list of tool names.',
   idempotent:
     'If `true`, doing a task twice does no harm. A part whose result a [check](../checks.md) has refused then gets another attempt. A file with `run` takes it too.',
-  divide: 'If `true`, the agent can [split its work into subtasks](jobs.md#long-jobs) for other agents.',
+  divide: 'If `true`, the agent can [split its work into subtasks](sources.md#long-jobs) for other agents.',
   checkpoints: 'Where the agent saves its progress (see below the table).',
   memory: 'If `true`, the agent [remembers](../agents.md#memory) information from earlier requests.',
   'memory.per':

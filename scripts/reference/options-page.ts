@@ -10,7 +10,7 @@ export function renderOptionsPage(): string {
   return renderPage('Options of skills, calls, coalitions and votes', [
     'Names are those of TypeScript, and times are milliseconds. [Python](python.md) uses `snake_case` and seconds, as in `timeout=5`.',
     '## Skills',
-    'The options of `defineSkill`. [Calls](calls.md) and [State and steps](durable.md) have the rules.',
+    'The options of `defineSkill`. [Calls](calls.md) and [the guide to state](../durable.md) have the rules.',
     renderOptions('SkillInit'),
     'These options apply at the worker, so `skill.handle` can override them.',
     renderOptions('HandlerInit'),
@@ -18,11 +18,11 @@ export function renderOptionsPage(): string {
     'The options of `call`, `stream`, `submit` and `tool`. [Calls](calls.md) has the rules.',
     renderOptions('CallInit', 'RequestOptions'),
     '## Coalitions',
-    'The options and the result of `formCoalition`. The [coalition reference](coalitions.md) has the rules.',
+    'The options and the result of `formCoalition`. [The guide](../coalitions.md) has the rules.',
     renderOptions('CoalitionOptions', 'RequestOptions'),
     renderResult('CoalitionResult'),
     '## Votes',
-    'The options and the result of `decide`. The [vote reference](votes.md) has the rules.',
+    'The options and the result of `decide`. [The guide](../votes.md) has the rules.',
     renderOptions('VoteInit'),
     renderResult('VoteResult'),
   ]);

@@ -54,10 +54,9 @@ export const testedElsewhere: Readonly<Record<string, string>> = {
   debug: 'test/client/tracing/export.system.test.ts',
   'operating#choose-a-package': 'test/package/slim.system.test.ts',
   frameworks: 'test/client/requests/desk.long.test.ts',
-  compatibility: 'test/client/calls/stored-values.test.ts',
   teams: 'test/client/scope/guide-crash.system.test.ts',
   tutorial: 'test/cli/timeline/tutorials.system.test.ts',
-  'tutorial-data': 'test/cli/timeline/tutorials.system.test.ts',
+  'sources#try-it-on-sample-data': 'test/cli/timeline/tutorials.system.test.ts',
   'tutorial-python': 'test/python/pip-install.system.test.ts',
   choose: 'test/client/agents/guide-programs.system.test.ts',
   checks: 'test/discovery/reputation/nodes.system.test.ts',
@@ -75,9 +74,9 @@ export const testedElsewhere: Readonly<Record<string, string>> = {
   'deploy#replicas': 'test/apps/launch/replicas.long.test.ts',
   access: 'test/node/access/team.system.test.ts',
   durable: 'test/client/durable-runs/data.system.test.ts',
-  'private-folders': 'test/apps/privacy/restricted-team.system.test.ts',
-  query: 'test/apps/sources/query-guide.system.test.ts',
-  sources: 'test/apps/sources/commands.system.test.ts',
+  'set-up-a-team#keep-sources-private': 'test/apps/privacy/restricted-team.system.test.ts',
+  'sources#query-all-machines': 'test/apps/sources/query-guide.system.test.ts',
+  'sources#share-what-each-machine-has': 'test/apps/sources/commands.system.test.ts',
 };
 
 /** By page, or as `page#heading` for a part that has a setup of its own. */
@@ -114,7 +113,7 @@ export const guides: Readonly<Record<string, Guide>> = {
     ],
   },
   'set-up-a-team': {
-    files: { 'Documents/acme.md': contract, ...pay },
+    files: { 'Documents/acme.md': contract },
     typed: {
       ...secondMachine,
       ...oneModel,
@@ -123,7 +122,7 @@ export const guides: Readonly<Record<string, Guide>> = {
       'office.example.org:7700': 'localhost:$PORT',
     },
     waits: { 'ampmesh ask': 'ampmesh search "Acme cancel" && ampmesh models | grep qwen3' },
-    shows: ['Documents', 'Sources: .*acme.md', 'http://127.0.0.1:\\d+/#code=', 'payroll'],
+    shows: ['Documents', 'Sources: .*acme.md', 'http://127.0.0.1:\\d+/#code='],
   },
   'operating#the-background-service': {
     files: {
@@ -174,7 +173,7 @@ export const guides: Readonly<Record<string, Guide>> = {
     waits: { 'ampmesh models;': 'ampmesh search "Acme cancel" && ampmesh models | grep qwen3' },
     shows: ['qwen3', 'Sources: .*acme.md', 'tickets/', 'Opened "Printer"'],
   },
-  'documents#answers-from-documents': {
+  'asking#answers-from-documents': {
     files: { 'legal/acme.md': `Acme: ${contract}`, 'clerk.yaml': llmAgent('Answers questions') },
     before: [
       'ampmesh share legal',
@@ -183,7 +182,7 @@ export const guides: Readonly<Record<string, Guide>> = {
     ],
     shows: ['Sources: .*acme.md', 'Corrected', 'Which colour', 'Published', 'It is 30 days'],
   },
-  'private-folders#people-without-a-machine': {
+  'set-up-a-team#people-without-a-machine': {
     files: {
       ...pay,
       'handbook/parts.md': 'Order parts through the purchasing office.',
@@ -226,14 +225,14 @@ export const guides: Readonly<Record<string, Guide>> = {
     typed: { 'pip install': 'python3 -m venv .venv && .venv/bin/pip install' },
     shows: ['Successfully installed ampmesh'],
   },
-  'reference/assistants#call-the-mesh-over-a2a': {
+  'assistants#call-the-mesh-over-a2a': {
     before: [
       'ampmesh agent run --can "Counts the words of a text" --read-only -- sh -c "jq -r .text | wc -w"',
     ],
     typed: { 'http://127.0.0.1:7700': '$NODE_URL', '~/.ampmesh': '$AMPMESH_HOME' },
     shows: ['TASK_STATE_COMPLETED'],
   },
-  incidents: {
+  'sources#investigate-an-incident': {
     before: [
       'mkdir logs && date -d -3hour "+%FT%T%:z INFO shop serves a basket" > logs/shop.log',
       'date -d -9min "+%FT%T%:z ERROR shop returns errors%n%FT%T%:z INFO machine web7 became ready" >> logs/shop.log',
@@ -245,6 +244,7 @@ export const guides: Readonly<Record<string, Guide>> = {
   },
   assistants: {
     typed: { 'mcp install': 'mcp install claude --yes', 'invite --person': 'invite --yes --person' },
+    skipped: /^claude /,
     shows: ['It may be woken by all', 'as assistant-notes'],
   },
   'semantic-search': {
@@ -264,7 +264,7 @@ export const guides: Readonly<Record<string, Guide>> = {
     shows: ['support', 'http://127.0.0.1', 'tokens', 'report.html', 'degree'],
   },
   'operating#three-machines-by-hand': {
-    skipped: /^useradd|^cp |^su |^systemctl|stunPort/,
+    skipped: /stunPort/,
     typed: {
       '198.51.100.10': '127.0.0.1 --port $PORT',
       '--join lab.link': '--join lab.link --name beta --data beta --listen /ip4/127.0.0.1/tcp/0',
@@ -298,7 +298,7 @@ export const guides: Readonly<Record<string, Guide>> = {
     },
     shows: ['operator', 'removed', '"ready"'],
   },
-  'reference/queues#store-work-in-nats-jetstream': {
+  'queues#store-work-in-nats-jetstream': {
     before: ['nats-server --addr 127.0.0.1 --port $PORT --jetstream --store_dir nats'],
     typed: {
       'nats://nats-1:4222,nats://nats-2:4222,nats://nats-3:4222': 'nats://127.0.0.1:$PORT',
@@ -345,7 +345,7 @@ export const guides: Readonly<Record<string, Guide>> = {
     shows: ['Wrote writer-0.agent.json', 'Wrote writer.yaml', 'writer-0 joined'],
   },
   'agents#models': { shows: ['"ready"'] },
-  learning: {
+  'asking#vote-and-learn': {
     files: {
       'cases.yaml': '- { ask: "Write requirements", expect: Scripted }\n',
       'tickets.txt': 'The app crashes.\nPlease add a dark mode.\n',
@@ -376,7 +376,7 @@ export const guides: Readonly<Record<string, Guide>> = {
     files: { 'agents/counter.yaml': llmAgent('Counts words', 'serve: { min: 1 }') },
     shows: ['started counter'],
   },
-  documents: {
+  'asking#search-documents': {
     files: {
       'contracts/acme.pdf': writePdf([contract]),
       'invoice.pdf': writePdf(['The total of this invoice is 731.40 EUR.']),
@@ -399,7 +399,7 @@ export const guides: Readonly<Record<string, Guide>> = {
       'douro.pdf',
     ],
   },
-  'learning#evaluate-a-team': {
+  'asking#evaluate-a-team': {
     files: writer,
     typed: { '--strategy': '--limit 2 --strategy', '--rounds 2': '--rounds 1' },
     shows: ['team:4', 'vote:5', '12 for the test', 'No reliable gain'],

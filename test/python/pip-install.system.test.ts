@@ -19,7 +19,7 @@ import { isLong } from '../tiers.ts';
 
 const timeout = 1_200_000;
 const version = readProjectVersion();
-const [installation, ...steps] = readTutorial('tutorial-python.md');
+const [installation, ...steps] = readTutorial('tutorial-python');
 const shell = openShell();
 const { home } = shell.machine;
 
@@ -143,7 +143,7 @@ test.runIf(isLong)('measures the CPU time of both tutorials’ sweeps', { timeou
     return Number(await shell.type(`(mkdir for-${page}; cd for-${page}\n${files.join('\n')}\n${sweep})`));
   }
 
-  const typescript = await measure('tutorial.md');
-  const python = await measure('tutorial-python.md');
+  const typescript = await measure('tutorial');
+  const python = await measure('tutorial-python');
   console.log('CPU seconds of the sweep:', { typescript, python, ratio: python / typescript });
 });

@@ -33,7 +33,7 @@ test('the naming game prints its degree and exponent, and its report has the gra
 
 test('the ants of the guide end on one branch, although the mean is near the middle', async () => {
   const [, code] = /```ts\n(export default function makeAnt.*?)```/s.exec(
-    readFileSync(locate('../../../docs/reference/simulator.md'), 'utf8'),
+    readFileSync(locate('../../../sim/behaviour/README.md'), 'utf8'),
   )!;
   writeFileSync(join(folder, 'ant.ts'), code!);
   writeFileSync(

@@ -50,7 +50,7 @@ async def post_to_sources(node: Node, operation: str, request: Mapping[str, Any]
 
 
 class Sources:
-    """Each result has the fields of docs/reference/query.md.
+    """Each result has the fields of docs/reference/sources.md#queries.
 
     A missing source raises nothing, so check `result["coverage"]["isComplete"]`.
     """

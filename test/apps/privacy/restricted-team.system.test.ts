@@ -1,4 +1,4 @@
-/** The team of docs/private-folders.md: Dana is in `ops`, and Bob is not. The tests build on each other. */
+/** The team of docs/set-up-a-team.md: Dana is in `ops`, and Bob is not. The tests build on each other. */
 import { appendFileSync, globSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

@@ -1,4 +1,4 @@
-/** The two agents of docs/incidents.md in real processes, and the Python specialist of examples/on-call. */
+/** The two agents of the guide to incidents in real processes, and the Python specialist of examples/on-call. */
 import { once } from 'node:events';
 import { appendFileSync, mkdtempSync, readFileSync, renameSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -8,14 +8,16 @@ import { startShop } from '../../../examples/on-call/practice/shop.ts';
 import { isAlive } from '../../../protocol/machines/is-alive.ts';
 import { ownPortFlags, ServiceMachine } from '../../harness/service-machine.ts';
 import { openSharedVenv } from '../../python/venv.ts';
+import { readGuide } from '../../cli/guides.ts';
 
 const root = join(import.meta.dirname, '../../..');
 const folder = mkdtempSync(join(tmpdir(), 'ampmesh-records-'));
 const web = new ServiceMachine(join(folder, 'web'));
 const patience = { timeout: 150_000, interval: 300 };
+const guide = readGuide('sources#investigate-an-incident');
 
 function readBlock(page: string, language: string): string {
-  return readFileSync(join(root, page), 'utf8').split(`\`\`\`${language}\n`)[1]!.split('```')[0]!;
+  return page.split(`\`\`\`${language}\n`)[1]!.split('```')[0]!;
 }
 
 function runAgents(file: string) {
@@ -60,8 +62,8 @@ test('of 10,000 records, neither language misses one through a rotation and kill
 
   await web.run('add', 'app');
   const files = [
-    web.write('watch.ts', readBlock('docs/incidents.md', 'ts')),
-    web.write('watch.py', readBlock('docs/incidents.md', 'python')),
+    web.write('watch.ts', readBlock(guide, 'ts')),
+    web.write('watch.py', readBlock(guide, 'python')),
   ];
   const first = files.map(runAgents);
   for (const agent of first) {
@@ -94,7 +96,7 @@ test('the specialist of the on-call README has under 30 lines, and wins its bid'
   web.env.OPS_URL = shop.url;
   await web.run('add', './logs');
 
-  const code = readBlock('examples/on-call/README.md', 'python');
+  const code = readBlock(readFileSync(join(root, 'examples/on-call/README.md'), 'utf8'), 'python');
   expect(code.split('\n').length).toBeLessThan(30);
   runAgents(web.write('certificates.py', code));
   await web.untilOutput(/certificates/, 'agents');

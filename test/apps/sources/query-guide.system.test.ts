@@ -1,4 +1,4 @@
-/** The commands and programs of `docs/query.md`, on a service that release 0.7.0 has set up. All data is invented. */
+/** The commands and programs of the guide to queries, on a service that release 0.7.0 has set up. All data is invented. */
 
 import {
   appendFileSync,
@@ -19,10 +19,11 @@ import { reservePort } from '../../harness/reserve-port.ts';
 import { ownPortFlags, ServiceMachine } from '../../harness/service-machine.ts';
 import { unpackRelease } from '../../package/unpack-release.ts';
 import { openSharedVenv } from '../../python/venv.ts';
+import { readGuide } from '../../cli/guides.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'ampmesh-query-'));
 const office = new ServiceMachine(join(folder, 'office'));
-const guide = readFileSync(join(import.meta.dirname, '../../../docs/query.md'), 'utf8');
+const guide = readGuide('sources#query-all-machines');
 const blocks = [...guide.matchAll(/^```(\w+)\n(.*?)^```$/gms)];
 const commands = blocks
   .flatMap(([, kind, body]) => (kind === 'sh' ? body!.replaceAll('\\\n', '').trim().split('\n') : []))

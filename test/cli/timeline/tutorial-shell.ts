@@ -1,11 +1,12 @@
 /** Follows a tutorial as its reader does: it saves the files, and types the commands into one shell. */
 import { once } from 'node:events';
-import { chmodSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { chmodSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { bin } from '../../harness/command.ts';
 import { ServiceMachine } from '../../harness/service-machine.ts';
+import { readGuide } from '../guides.ts';
 
 export const root = join(import.meta.dirname, '../../..');
 const endMark = 'END OF STEP';
@@ -16,8 +17,8 @@ export interface TutorialStep {
   readonly shown: string;
 }
 
-export function readTutorial(page: string): readonly TutorialStep[] {
-  const blocks = [...readFileSync(join(root, 'docs', page), 'utf8').matchAll(/^```(\w+)\n(.*?)^```$/gms)];
+export function readTutorial(guide: string): readonly TutorialStep[] {
+  const blocks = [...readGuide(guide).matchAll(/^```(\w+)\n(.*?)^```$/gms)];
   return blocks.flatMap(([, language, text = ''], at) => {
     if (language === 'text') return [];
     if (language !== 'sh') return { commands: `cat > ${/\S+$/m.exec(text)} <<'EOF'\n${text}EOF`, shown: '' };

@@ -72,7 +72,7 @@ test('the farm bids, votes, survives a frozen machine, and runs in the simulator
   const shell = openShell();
   onTestFinished(shell.close);
 
-  for (const { commands, shown } of readTutorial('tutorial.md')) {
+  for (const { commands, shown } of readTutorial('tutorial')) {
     const isShortened = commands.startsWith('ampmesh sim sweep') && !isLong;
     const output = await shell.type(isShortened ? `${commands.trim()} --seeds 1 --set crashed=0` : commands);
     if (isShortened) expect(output).toContain('report.html');
@@ -122,7 +122,7 @@ test('the shop’s sample data gives the results that the page shows', { timeout
   onTestFinished(() => shell.machine.try('down').then(shell.close));
   const { port } = await reservePort();
 
-  for (const { commands, shown } of readTutorial('tutorial-data.md')) {
+  for (const { commands, shown } of readTutorial('sources#try-it-on-sample-data')) {
     const output = await shell.type(commands.replace(':4101', `:${port}`));
     expect.soft(listAbsentLines(shown, output, /[\d.]+ m?s\b/g), output).toEqual([]);
   }

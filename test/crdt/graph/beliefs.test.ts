@@ -63,8 +63,8 @@ test('a value with half a character is mended, also when it is repeated', () =>
     expect((await user.graph.get('db', 'state'))?.value).toBe(cut.toWellFormed());
   }));
 
-test("the reference's examples are among the cases", () => {
-  const page = readFileSync(new URL('../../../docs/reference/graph.md', import.meta.url), 'utf8');
+test("the README's examples are among the cases", () => {
+  const page = readFileSync(new URL('../../../crdt/graph/README.md', import.meta.url), 'utf8');
   const shown = [...page.matchAll(/^\| (`a` .*) \|$/gm)].map(([, row]) => {
     const [steps, ...cells] = row!.split('|').map((cell) => cell.trim());
     const plain = steps!.replaceAll(/(\d+) s pass/g, 'wait $1').replaceAll(/for (\d+) s/g, '$1');

@@ -1,4 +1,4 @@
-/** The rules under "Ratings of skills and votes" in `docs/reference/jobs.md`. */
+/** The rules under "Ratings of skills and votes" in `discovery/learning/README.md`. */
 import { expect, test, vi } from 'vitest';
 import { createTeamHistory, sealTeamRecord } from '../../../discovery/learning/index.ts';
 import { RatingService } from '../../../node/runtime/reputation/rating-service.ts';

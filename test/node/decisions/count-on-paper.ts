@@ -1,4 +1,4 @@
-/** Counts a generated vote as docs/reference/votes.md describes it. It imports nothing of the product. */
+/** Counts a generated vote as docs/votes.md describes it. It imports nothing of the product. */
 import type { DrawnVote, DrawnVoter, Scene } from './draw-vote.ts';
 
 export interface HeldVote {

@@ -1,4 +1,4 @@
-/** The rows of the table in docs/guarantees.md: what each public operation does when one machine is lost. */
+/** What each public operation does when one machine is lost. docs/guarantees.md has the rule and its exceptions. */
 import {
   callForProposals,
   callTool,

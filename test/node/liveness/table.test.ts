@@ -115,14 +115,15 @@ describe.each(Array.from({ length: isLong ? 3 : 1 }, (_, at) => readFirstSeed(1)
   });
 });
 
-test('the manual shows every row', () => {
+test('the manual shows every row with a lease or another result than an equal one', () => {
   const page = readFileSync(new URL('../../../docs/guarantees.md', import.meta.url), 'utf8');
   const results = {
     equal: 'Equal',
     names: 'Names the machine',
     'equal, or names if started': 'Equal, or names the machine if the call had started',
   };
-  const lines = rows.map(
+  const exceptions = rows.filter(({ result, leaseMs }) => result !== 'equal' || leaseMs);
+  const lines = exceptions.map(
     ({ operation, victim, result, leaseMs }) =>
       `| ${operation} | ${victim} | ${results[result]} | ${leaseMs ? `${leaseMs / 1_000} s ` : ''}|`,
   );

@@ -235,7 +235,7 @@ async function assemble(run: WholeRun, plan: Plan, collected: readonly Part[][])
       if (!isErrorNamed(error, 'bad-usage')) throw error;
       throw invalid(
         `The statement failed at the asker: ${error.what} ${fewerRowsAdvice}`,
-        'See docs/query.md.',
+        'See docs/sources.md#query-all-machines.',
       );
     },
   );

@@ -1,4 +1,4 @@
-/** How measured results change an award, as `docs/reference/coalitions.md` and `docs/checks.md` describe it. */
+/** How measured results change an award, as `docs/coalitions.md` and `docs/checks.md` describe it. */
 import { expect, test } from 'vitest';
 import { assignParts, type Bid, excuseLateness, scoreOf } from '../../../../protocol/auction/assign-parts.ts';
 import { PassRates } from '../../../../protocol/auction/index.ts';

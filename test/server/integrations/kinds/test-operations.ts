@@ -33,7 +33,7 @@ const secretOf = (name: KindName) => `rule ${7_100 + names.indexOf(name)}`;
 const claims = new Map<KindName, string>();
 
 export const reasons = {
-  a2a: 'The A2A protocol carries only tasks and messages. For other operations, an A2A agent can call the node’s [MCP endpoint](assistants.md#connect-over-http).',
+  a2a: 'The A2A protocol carries only tasks and messages. For other operations, an A2A agent can call the node’s [MCP endpoint](../assistants.md#connect-over-http).',
   recursion:
     'A YAML agent can ask other agents only [as part of its current job](../asking.md#how-a-team-answers), using that job’s budget. To prevent endless chains of jobs, a YAML agent cannot start a new job.',
   worker:
