@@ -6,9 +6,9 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { startShop } from '../../../examples/on-call/practice/shop.ts';
 import { isAlive } from '../../../protocol/machines/is-alive.ts';
+import { readGuide } from '../../cli/guides.ts';
 import { ownPortFlags, ServiceMachine } from '../../harness/service-machine.ts';
 import { openSharedVenv } from '../../python/venv.ts';
-import { readGuide } from '../../cli/guides.ts';
 
 const root = join(import.meta.dirname, '../../..');
 const folder = mkdtempSync(join(tmpdir(), 'ampmesh-records-'));

@@ -15,11 +15,11 @@ import { DatabaseSync } from 'node:sqlite';
 import { text } from 'node:stream/consumers';
 import { parseArgsStringToArgv } from 'string-argv';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { readGuide } from '../../cli/guides.ts';
 import { reservePort } from '../../harness/reserve-port.ts';
 import { ownPortFlags, ServiceMachine } from '../../harness/service-machine.ts';
 import { unpackRelease } from '../../package/unpack-release.ts';
 import { openSharedVenv } from '../../python/venv.ts';
-import { readGuide } from '../../cli/guides.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'ampmesh-query-'));
 const office = new ServiceMachine(join(folder, 'office'));
