@@ -1,4 +1,4 @@
-/** The commands and programs of `docs/query.md`, on a service that release 0.7.0 has set up. All data is invented. */
+/** The commands and programs of the guide to queries, on a service that release 0.7.0 has set up. All data is invented. */
 
 import {
   appendFileSync,
@@ -15,6 +15,7 @@ import { DatabaseSync } from 'node:sqlite';
 import { text } from 'node:stream/consumers';
 import { parseArgsStringToArgv } from 'string-argv';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { readGuide } from '../../cli/guides.ts';
 import { reservePort } from '../../harness/reserve-port.ts';
 import { ownPortFlags, ServiceMachine } from '../../harness/service-machine.ts';
 import { unpackRelease } from '../../package/unpack-release.ts';
@@ -22,7 +23,7 @@ import { openSharedVenv } from '../../python/venv.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'ampmesh-query-'));
 const office = new ServiceMachine(join(folder, 'office'));
-const guide = readFileSync(join(import.meta.dirname, '../../../docs/query.md'), 'utf8');
+const guide = readGuide('sources#query-all-machines');
 const blocks = [...guide.matchAll(/^```(\w+)\n(.*?)^```$/gms)];
 const commands = blocks
   .flatMap(([, kind, body]) => (kind === 'sh' ? body!.replaceAll('\\\n', '').trim().split('\n') : []))
