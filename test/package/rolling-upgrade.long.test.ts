@@ -17,6 +17,7 @@ import { fromRoot } from '../harness/integration-mesh.ts';
 import { startModelServer } from '../harness/model-server.ts';
 import { nodesAsProcesses, until, untilKnown } from '../harness/nodes.ts';
 import { untilRedundant } from '../node/queues/stores.ts';
+import { startStoredBatches } from './stored-batches.ts';
 import { startTeamwork } from './teamwork.ts';
 import { unpackRelease } from './unpack-release.ts';
 import { startWaitingRuns } from './waiting-runs.ts';
@@ -25,7 +26,7 @@ const machines = [0, 1, 2];
 /** On a busy machine, a restart takes longer than the default. */
 const reconnectMs = 300_000;
 
-test('a cluster of 0.13.0 is upgraded node by node and one node goes back and forth, no work, waiting run, vote or claim is lost, and a batch runs', {
+test('a cluster of 0.13.0 is upgraded node by node and one node goes back and forth, and no work, batch, waiting run, vote or claim is lost', {
   timeout: 900_000,
 }, async () => {
   const mesh = nodesAsProcesses();
@@ -101,6 +102,7 @@ test('a cluster of 0.13.0 is upgraded node by node and one node goes back and fo
     join(mesh.folder, 'home-of-payers'),
     join(mesh.folder, 'old'),
   );
+  const endBatches = await startStoredBatches({ url: mesh.nodes[1]!.agentUrl, token: mesh.nodes[1]!.token });
   const failures: string[] = [];
   const owner = await createAgentKey();
   const queues = agents.map((agent) => agent.queue<string, string>('orders', { owner }));
@@ -199,6 +201,8 @@ test('a cluster of 0.13.0 is upgraded node by node and one node goes back and fo
     end: 'complete',
     output: { id: 'before and after' },
   });
+
+  await endBatches();
 
   const rows = Array.from({ length: 100 }, (_, at) => `row-${at}`);
   writeFileSync(join(mesh.folder, 'rows.csv'), ['id', ...rows].join('\n'));
