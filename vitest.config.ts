@@ -14,17 +14,17 @@ const hasTier = process.env.AMPMESH_TEST_TIER !== undefined;
  * Files without a tier in their name share a few processes, which load and optimise the code only once. These files need a fresh one.
  */
 const isolated = [
-  // They need libraries and caches that nothing has used yet.
+  // These tests need libraries and caches that nothing has used yet.
   'node/adapters/libp2p-patches/upstream.test.ts',
   'node/adapters/libp2p-transport.test.ts',
   'test/apps/documents/faithful-reading.test.ts',
-  // They run commands inside the test's process.
+  // These tests run commands inside the test's process.
   'test/cli/screen.test.ts',
   'test/crdt/graph/memory-cli.test.ts',
   // Playwright makes `closeSync` read the clock, which later simulations would refuse.
   'extras/test/agents/saas-page.test.ts',
   'test/server/integrations/page-and-graph.test.ts',
-  // It measures the heap.
+  // This test measures the heap.
   'test/crdt/mutants.test.ts',
 ];
 
@@ -61,7 +61,8 @@ const shared = {
   expect: { poll: { timeout: 90_000 } },
   // While one file waits for sockets and processes, two others keep two cores busy. A fourth makes tests miss deadlines.
   maxWorkers: tier === 'long' ? 1 : 3,
-  // Node loads the files itself, as it does for users, and what it compiled serves all tests and their processes.
+  // Node loads the files itself, as it does for users, and the code that it compiled serves all tests and their
+  // processes.
   experimental: { viteModuleRunner: false, nodeLoader: false },
   env: {
     NODE_COMPILE_CACHE: join(tmpdir(), 'node-compile-cache'),

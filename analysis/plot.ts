@@ -52,7 +52,7 @@ export interface PlotInit {
   readonly isLinear?: boolean;
   /** The points are not joined. */
   readonly isScatter?: boolean;
-  /** What the legend calls the dashed lines. */
+  /** The legend's name for the dashed lines. */
   readonly fitName?: string | undefined;
 }
 
@@ -174,16 +174,18 @@ function chooseXAxis(
     return numberAxis(label, { min: Math.min(0, min), max: max + 0.05 * Math.abs(max) }, width / 100);
   }
   const spansWideRange = max / min >= logRatioMin;
-  const isLog =
-    labels === undefined && !isLinear && min > 0 && max > min && (isLogLog === true || spansWideRange);
+  const allowsLog = labels === undefined && !isLinear && min > 0 && max > min;
+const isLog =
+    allowsLog && (isLogLog === true || spansWideRange);
   const margin = isLog ? (max / min) ** 0.08 : 0.08 * (max - min || 1);
   const shareAt = (x: number) => (isLog ? Math.log(x / min) / Math.log(max / min) : (x - min) / (max - min));
   const ticks: { at: number; text: string }[] = [];
   for (const at of xs.filter((_, i) => i % Math.ceil(xs.length / 8) === 0)) {
-    const text = labels?.[at] ?? String(at === zeroAt ? 0 : Number(at.toPrecision(4)));
+    const tickValue = at === zeroAt ? 0 : Number(at.toPrecision(4));
+const text = labels?.[at] ?? String(tickValue);
     const last = ticks.at(-1);
     const gap = last && (shareAt(at) - shareAt(last.at)) * axisShare * width;
-    // A number is left out if it would touch the previous one.
+    // A tick's number is left out if it would touch the previous number.
     if (labels || !last || gap! > ((text.length + last.text.length) / 2 + 1) * legendSizes.char) {
       ticks.push({ at, text });
     }
@@ -265,8 +267,9 @@ function drawDashes(at: string, colour: string): string {
 function drawLegend({ lines, isLogLog, fitName }: PlotInit, width: number): { svg: string; height: number } {
   const { char, row, key, margin } = legendSizes;
   const available = width - 2 * margin;
-  const names =
-    lines.length < 2 && (lines[0]?.fit === undefined || fitName !== undefined)
+  const needsNoLegend = lines.length < 2 && (lines[0]?.fit === undefined || fitName !== undefined);
+const names =
+    needsNoLegend
       ? []
       : lines.map(({ name }) => wrapText(name, Math.floor((available - key) / char)));
   const entryHeight = row * Math.max(0, ...names.map(({ length }) => length));

@@ -70,7 +70,10 @@ export const capabilitySchema = z.strictObject({
       .min(1)
       .max(32),
   ]),
-  /** One of several versions of a service; `trafficShare` is the share of queries it wants to be found by. */
+  /**
+   * Set if this is one of several versions of a service; `trafficShare` is the share of queries that should find
+   * this version.
+   */
   version: z.strictObject({ name: label, trafficShare: f.share }).optional(),
   createdAt: f.unixMs,
   /** At most 24 h after `createdAt`. */

@@ -137,13 +137,13 @@ export function writeIndexMessage(message: IndexMessage): Uint8Array {
   return utf8(JSON.stringify(message));
 }
 
-/** A verified record, with its embedding vector if it has one. */
+/** A verified record, with its embedding vector if the record has a vector. */
 export interface OpenedEntry {
   readonly capability: Verified<SealedCapability>;
   readonly annex?: Verified<SealedAnnex>;
 }
 
-/** Verifies a list of records. Returns the valid ones, with the number of invalid ones and their reasons. */
+/** Verifies a list of records. Returns the valid records, and a reason for each invalid record. */
 export function openEntries(
   entries: readonly RecordEntry[],
   context: CapabilityContext,

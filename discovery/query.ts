@@ -13,7 +13,7 @@ import type { RankFactors } from './rank.ts';
 export const filterSchema = z.strictObject({
   /** The record must have all of these tags. */
   tags: z.array(f.name).max(32).optional(),
-  /** The maximum cost. A record without a cost passes; one with a different unit does not. */
+  /** The maximum cost. A record without a cost passes; a record with a different unit does not. */
   cost: z.strictObject({ amountMax: z.number().min(0), unit: f.name }).optional(),
   /** Agents at this share of their capacity or below. */
   loadMax: f.share.optional(),
@@ -229,7 +229,7 @@ function isWithinCost(cost: CapabilityRecord['cost'], wants: QueryFilter['cost']
 export interface Seeker {
   readonly agent?: Did;
   readonly spaces?: Pick<ReadonlySet<string>, 'has'>;
-  /** Removes records before they are ranked, so that they cannot displace others. */
+  /** Removes records before they are ranked, so that they cannot displace other records. */
   readonly reaches?: (record: CapabilityRecord) => boolean;
 }
 

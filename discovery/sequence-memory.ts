@@ -120,7 +120,7 @@ export class SequenceMemory {
     }
   }
 
-  /** The number of pairs remembered. One that is both stored and has an entry counts twice. */
+  /** The number of pairs remembered. A pair that is both stored and has an entry counts twice. */
   get size(): number {
     return this.#entries.size + this.#held.size;
   }

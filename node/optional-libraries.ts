@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { AmpError } from '../protocol/errors.ts';
 import { readPackageInfo } from './package-info.ts';
 
-/** What a machine loses without each library. */
+/** The features that a machine loses without each library. */
 export const optionalLibraries = {
   'onnxruntime-node':
     'there is no embedding model. Searches from this machine, and for its agents and documents, compare words instead of sentences, and so find less',

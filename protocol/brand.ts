@@ -7,7 +7,7 @@ export type Brand<Base, Name extends string> = Base & { readonly [brand]: Name }
 /** A `did:key` of an Ed25519 public key: an agent or a node. */
 export type Did = Brand<string, 'Did'>;
 
-/** A node's identity in the mesh. It is the node's own DID; adapters map it to a libp2p peer id. */
+/** A node's identity in the mesh. The id is the node's own DID; adapters map it to a libp2p peer id. */
 export type NodeId = Did;
 
 /** A message's id: a UUID version 7. */

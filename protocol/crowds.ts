@@ -1,6 +1,6 @@
 /** What a node does for its agents so that the cost of a crowd grows linearly. */
 
-/** The hits of one brief search. They take about 2 MB, half of what a node buffers for an agent. */
+/** The most hits of one brief search. This many take about 2 MB, half of what a node buffers for an agent. */
 export const briefHitsMax = 5_000;
 
 /** The items in one page of a list, and the DIDs that one query may name. */

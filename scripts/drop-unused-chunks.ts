@@ -21,7 +21,10 @@ export function dropUnusedChunks(root: string, { inputs, outputs }: Metafile): v
   const texts = new Map(Object.keys(outputs).map((path) => [path, readFileSync(join(root, path), 'utf8')]));
   const needs = new Map([...texts.keys()].map((chunk) => [chunk, listNeeded(chunk)]));
 
-  /** The chunks whose names a chunk uses, and those of all libraries that it imports, which may have side effects. */
+  /**
+   * The chunks whose names a chunk uses, and the chunks of all libraries that it imports, which may have side
+   * effects.
+   */
   function listNeeded(chunk: string): string[] {
     const { entryPoint, imports, inputs: own } = outputs[chunk]!;
     const modules = new Set(Object.keys(own).filter((input) => chunkOf.has(input)));

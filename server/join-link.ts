@@ -8,7 +8,7 @@ export interface JoinFacts {
   readonly swarmKey?: string;
   /** DIDs of nodes whose tokens are good in the whole mesh. */
   readonly operators?: readonly string[];
-  /** Only `multilingual` travels in a link, since it must be the same on every node. */
+  /** Only `multilingual` travels in a link, since that embedder must be the same on every node. */
   readonly embedder?: 'multilingual';
   /** The secret of an invitation, which the node of the first address has issued. */
   readonly invitation?: string;

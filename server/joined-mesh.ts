@@ -41,7 +41,7 @@ export interface SettledNode extends ResolvedSettings {
   readonly passing: readonly SettingName[];
   /** The flags among `passing` that hold a secret, which `--remember` never saves. */
   readonly secrets: readonly SettingName[];
-  /** Call it once the node runs: a start that fails changes nothing. */
+  /** Saves the settings. Call this once the node runs, so that a failed start changes nothing. */
   remember(bootstrap?: readonly string[]): void;
 }
 
@@ -61,7 +61,7 @@ export function readJoinArgument(given: string): JoinFacts {
 /** A link's fields that serve only the first connection, and are not saved. */
 const factsOfOneJoin = { invitation: undefined, fallbacks: undefined };
 
-/** The settings that a node starts with: those that were given, then what it remembers, then the defaults. */
+/** The settings that a node starts with: the given settings, then the remembered settings, then the defaults. */
 export async function settleNode(sources: SettingSources, link?: JoinFacts): Promise<SettledNode> {
   const given = { ...sources, flags: { ...link, ...sources.flags } };
   const { values, origins } = resolveSettings(given);

@@ -61,7 +61,7 @@ function inOrder(text: string): string {
   );
 }
 
-/** Separates the time at the end of a cell. Its AM/PM marker may follow or precede it: `3:05 p. m.`, `下午3:05`. */
+/** Separates the time at the end of a cell. The AM/PM marker may follow or precede the time: `3:05 p. m.`, `下午3:05`. */
 function splitTime(text: string): { date: string; timeMs: number } {
   const time = clock.exec(text);
   const before = time === null ? '' : text.slice(0, time.index);
@@ -88,7 +88,7 @@ export function timeOf(hour: string, minute: string, second?: string, half?: 'am
   const s = Number(second ?? 0);
   const isBadHalfDayHour = half !== undefined && (h < 1 || h > 12);
   if (h > 24 || min > 59 || s > 60 || isBadHalfDayHour) return Number.NaN;
-  const hours = half === undefined ? h : (h % 12) + (half === 'pm' ? 12 : 0);
+  const afternoonHours = half === 'pm' ? 12 : 0; const hours = half === undefined ? h : (h % 12) + afternoonHours;
   return ((hours * 60 + min) * 60 + s) * 1000;
 }
 

@@ -156,7 +156,10 @@ export function surveyNumbers(cells: readonly string[]): NumberSurvey {
   let unclear: { cell: string; separator: string } | undefined;
   /** The unclear cells as whole numbers. */
   const grouped: number[] = [];
-  /** Whole numbers, and among them those that could have groups and have none. */
+  /**
+   * `plain` has the whole numbers. `ungrouped` has the whole numbers that are long enough for digit groups and have
+   * none.
+   */
   const plain: number[] = [];
   const ungrouped: number[] = [];
   for (const cell of cells) {

@@ -18,7 +18,7 @@ export interface Holding {
 
 export interface BatchBudgetInit {
   readonly limit: Spending;
-  /** What the batch's records count. */
+  /** The spending that the batch's records count. */
   readonly gone: Spending;
   readonly send: SendSliceRequest;
   /** Other batches lease from the same ledger. */
@@ -38,7 +38,7 @@ const leasedShare = { generous: 0.1, max: 0.5 };
 const heldMs = 5_000;
 /** Until an input has succeeded, nobody knows what one needs. So their number only doubles in this time. */
 const doublingMs = 5_000;
-/** Of what is left of a ledger that other batches share. */
+/** A share of the remainder of a ledger that other batches use too. */
 const sharedSpare = 0.25;
 /** How often such a batch reports to the ledger, and how often if its slice is too small. */
 const renewMs = { usual: 5_000, lacking: 500 };
@@ -62,7 +62,7 @@ export class BatchBudget {
   readonly #holder: SliceHolder;
   readonly #limited: readonly (keyof Spent)[];
   readonly #waiters = new Set<Waiter>();
-  /** With what the running inputs have reported. */
+  /** The amount spent, including what the running inputs have reported. */
   #gone: Spent;
   /** The part of that which the running inputs have used, and what their leases hold beyond it. */
   #goneOfOpen = nothingSpent;
@@ -93,7 +93,7 @@ export class BatchBudget {
     return budget;
   }
 
-  /** A batch without a limit still tells a shared ledger what it spends, because a retry may set one. */
+  /** A batch without a limit still tells a shared ledger what it spends, because a retry may set a limit. */
   get #hasLedger(): boolean {
     return this.isLimited || this.#isShared;
   }
@@ -142,7 +142,10 @@ export class BatchBudget {
     return true;
   }
 
-  /** Other batches get only what this one has given back, and wait for it only while it reports. */
+  /**
+   * Other batches get only the budget that this batch has given back, and they wait for this batch only while it
+   * reports.
+   */
   tick(): void {
     const everyMs = this.isTight || !this.#coversInput ? renewMs.lacking : renewMs.usual;
     if (this.#isShared && Date.now() - this.#renewedAt >= everyMs) this.#renewSoon();
@@ -206,7 +209,7 @@ export class BatchBudget {
     if (!this.#hasSucceeded) this.#dearestInput = maxSpending(this.#dearestInput, gone) as Spent;
   }
 
-  /** Returns what the input has used. If it has not said so, that is its whole lease. */
+  /** Returns the input's usage. If the input has not reported, its whole lease counts as used. */
   close(holding: Holding, hasReported: boolean): Spent {
     const gone = hasReported ? holding.gone : holding.ceiling;
     this.#set(holding, gone, gone);
@@ -246,7 +249,8 @@ export class BatchBudget {
       return { ...base, spare, needs, uses: leased };
     }
 
-    // The running inputs keep what they are expected to need, so that another batch does not start inputs on it.
+    // The running inputs keep the budget that they are expected to need, so that another batch does not start inputs on
+    // that budget.
     const expected = this.#expect(this.#openCount);
     const kept = mapKinds((kind) => Math.min(expected[kind], this.#holder.slice.ceiling[kind] ?? 0));
     const needs = maxSpending(this.#expect(this.#openCount + 1), addSpending(leased, smallestCall));
@@ -281,7 +285,7 @@ export class BatchBudget {
       return this.#describe(holding, false);
     }
 
-    // A call that does not fit waits for the running ones. Then it gets what is left, and runs alone.
+    // A call that does not fit waits for the running calls. It then gets the rest of the budget, and runs alone.
     const isHeld = this.#limited.some((kind) => this.#findHeldByOthers(holding, kind) > rounding);
     if (isHeld && !this.#hasRoom(holding, needs, leasedShare.max)) return 'held';
     if (this.#holder.slice.state !== 'last' && !this.#hasRoom(holding, needs, 1)) return 'beyond-slice';

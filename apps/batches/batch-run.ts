@@ -48,7 +48,10 @@ export class BatchRun implements ServiceWatch {
   /** By name, in the order of their start. */
   readonly #running = new Map<string, InputTry>();
   readonly #errors: unknown[] = [];
-  /** The inputs that run or are being recorded, and those of them that only wait for a stored call. */
+  /**
+   * `#busyCount` counts the inputs that run or are being recorded. `#parkedCount` counts how many of these only
+   * wait for a stored call.
+   */
   #busyCount = 0;
   #parkedCount = 0;
   /** The batch has paused for a fault that may last, so one input runs alone until something succeeds. */

@@ -67,7 +67,10 @@ export class BatchTally {
     return [...this.#open].filter(([, record]) => record.state === state);
   }
 
-  /** The inputs that are waiting now and were never tried. It begins at this share of them, and goes round. */
+  /**
+   * The inputs that are waiting now and were never tried. The list begins at the position `share` (0 to 1) among
+   * them, and wraps around.
+   */
   listUntried(share: number): number[] {
     const isUntried = (number: number) => {
       const { state = 'waiting', tries = 0, open } = this.#open.get(number) ?? {};

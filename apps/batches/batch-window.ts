@@ -50,7 +50,7 @@ export class BatchWindow {
     return runningCount > sizeMin && (this.limit === 'servers' || this.limit === 'rate');
   }
 
-  /** Call it when a worker or a model has had no room for an input. */
+  /** Shrinks the window, at most once per tick. Call this when a worker or a model had no room for an input. */
   shrink(runningCount: number): void {
     if (this.limit === 'option') this.limit = 'workers';
     if (this.#tickCount === this.#shrunkAt) return;
@@ -59,7 +59,7 @@ export class BatchWindow {
     this.#scale(factors.shrinking, Math.min(this.#size, runningCount));
   }
 
-  /** Call it once a second. */
+  /** Adapts the window to the load, every `ticksOfLook` ticks. Call this once a second. */
   tick(runningCount: number): void {
     this.#tickCount += 1;
     if (this.#isLooking || this.#tickCount % ticksOfLook !== 0) return;

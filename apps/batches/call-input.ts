@@ -14,7 +14,7 @@ import { toLimitedId } from '../../protocol/calls/index.ts';
 import { isErrorNamed } from '../../protocol/errors.ts';
 import type { BatchOrder, StoredInput } from './stored-batch.ts';
 
-/** What the calls of one batch share. */
+/** The context that all calls of one batch share. */
 export interface BatchCaller {
   readonly id: string;
   readonly owner: Did;
@@ -94,7 +94,7 @@ async function retryStoredCall({ agent, caller, skill }: BatchCaller, call: stri
   try {
     await agent.queue(caller.queueOf(skill)).retry(call);
   } catch (error) {
-    // It was never stored, still runs, or has succeeded.
+    // The call was never stored, still runs, or has succeeded.
     if (!isErrorNamed(error, 'no-such-task', 'wrong-task-state')) throw error;
   }
 }

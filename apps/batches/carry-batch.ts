@@ -70,7 +70,7 @@ export function findPauseMs(pause: BatchPause, nowMs: number): number {
   const { cause, count, resetsAt } = pause;
   const backOff = (firstMs: number, maxMs: number) => Math.min(firstMs * 2 ** (count - 1), maxMs);
 
-  // It then pauses again at once.
+  // If the owner has not acted by then, the batch pauses again at once.
   if (needsOwner(pause)) return 7 * dayMs;
   // The margin is for clocks that differ.
   if (resetsAt !== undefined) return Math.min(dayMs, Math.max(0, resetsAt - nowMs)) + 30_000;
@@ -97,7 +97,7 @@ async function carryBatch(
 }
 
 class BatchAttempt {
-  /** It has the node's own token, and so may read the usage of shared models. */
+  /** This agent has the node's own token, and so may read the usage of shared models. */
   readonly #runner: Agent;
   readonly #link: QueueLink;
   readonly #task: BatchTask;
@@ -199,7 +199,7 @@ class BatchAttempt {
     const task = this.#task;
     await sleep(bookingMs, task.signal);
 
-    // Without the ledgers, the bill goes on saying whose share it may lack.
+    // If the ledgers cannot be read, the bill keeps its note about whose spending it may lack.
     const [booked] = await Promise.allSettled([readRunBill(this.#runner, task.id, saved.startedAt ?? 0)]);
     if (booked.status === 'rejected' || booked.value === undefined) return;
 

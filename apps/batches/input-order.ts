@@ -5,7 +5,7 @@ import type { InputRecord, StoredInput } from './stored-batch.ts';
 
 export interface NextInput {
   readonly number: number;
-  /** It is known for an input that has just been tried. */
+  /** Set if the input has just been tried. */
   readonly input?: StoredInput | undefined;
 }
 

@@ -11,7 +11,7 @@ import { type BatchCaller, callInput, timeoutMsOf, writeOutput } from './call-in
 import type { InputRecord, OpenTry, StoredInput } from './stored-batch.ts';
 import type { WorkerSync } from './worker-sync.ts';
 
-/** What the tries of one attempt at a batch share. */
+/** The context that all tries in one attempt at a batch share. */
 export interface TryParts extends Omit<BatchCaller, 'skill'> {
   readonly fencing: number;
   readonly tally: BatchTally;
@@ -44,7 +44,7 @@ export interface TryEnd {
 export class InputTry implements CallKeeping {
   readonly number: number;
   readonly mayRepeat: boolean;
-  /** As it was before this try. */
+  /** The input's record from before this try. */
   readonly earlier: InputRecord;
   readonly #parts: TryParts;
   readonly #holding: Holding;
@@ -172,7 +172,7 @@ export class InputTry implements CallKeeping {
     this.#hasReported = true;
   }
 
-  /** Stores the outcome. Its worker may then forget it. */
+  /** Stores the outcome. The input's worker may then forget the outcome. */
   async finish(change: Partial<InputRecord> & Pick<InputRecord, 'state'>, output?: string): Promise<void> {
     const { tally, sync } = this.#parts;
     const facts = { ms: Date.now() - this.startedAt, tries: this.earlier.tries + 1, open: undefined };

@@ -7,7 +7,7 @@ import { queueLimits } from '../../protocol/queue/requests.ts';
 import type { BatchPause, InputRecord } from './stored-batch.ts';
 
 export interface FailureFacts {
-  /** As it was before this try. */
+  /** The input's record from before this try. */
   readonly earlier: Pick<InputRecord, 'lostCount' | 'faultAt'>;
   /** The skill has a state, is read-only or is idempotent. */
   readonly mayRepeat: boolean;
@@ -16,7 +16,7 @@ export interface FailureFacts {
   readonly isCancelled: boolean;
   /** An agent announces the skill. */
   readonly isServed: boolean;
-  /** So many inputs run at once that they wait for each other. */
+  /** True if so many inputs run at once that they wait for each other. */
   readonly isCrowded: boolean;
   readonly doneCount: number;
 }
@@ -34,7 +34,10 @@ export interface FailureVerdict {
   readonly isInDoubt?: boolean;
 }
 
-/** An input that has lost so many workers runs last and alone. If it then loses two more, it has ended them itself. */
+/**
+ * An input that has lost `suspect` workers runs last and alone. Once it has lost `guilty` workers, the input counts
+ * as the cause of their crashes.
+ */
 export const lostCounts = { suspect: 3, guilty: 5 };
 
 /** An input waits again only if that cannot make a skill act twice. */

@@ -34,7 +34,7 @@ export interface BatchShown
   readonly leftMs?: number | undefined;
   /** The time of its latest retry. */
   readonly retriedAt?: number | undefined;
-  /** For a run of shards. Its `count` and `counts` then have only the inputs that were read so far. */
+  /** Set for a run of shards. The run's `count` and `counts` then cover only the inputs that were read so far. */
   readonly shards?: ShardsShown | undefined;
 }
 

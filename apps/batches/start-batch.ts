@@ -27,7 +27,7 @@ import { type BatchOrder, batchFormat, batchLimits, batchOrderForm, hasEffects }
 export interface StartBatchInit {
   /** It belongs to its owner. The batch then stays until it is deleted, and starting it again starts nothing. @default a random one */
   readonly name?: string | undefined;
-  /** For all LLM calls of the batch. A spent budget pauses it. */
+  /** The budget for all LLM calls of the batch. A spent budget pauses the batch. */
   readonly budget?: Spending | undefined;
   /** The inputs that run at once. @default 16, and on local shared models as many as fill their servers */
   readonly concurrency?: number | undefined;

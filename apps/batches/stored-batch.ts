@@ -43,13 +43,16 @@ export const batchOrderForm = z.object({
   /** The batches of one owner that name the same ledger have one budget, which each of them states. @default its own */
   ledger: z.string().optional(),
   timeoutMs: z.int().positive().optional(),
-  /** Its user has named it, so the keepers keep it until it is deleted. */
+  /** The user has named the batch, so the keepers keep it until it is deleted. */
   isNamed: z.boolean().optional(),
   /** At its start, the skill was neither read-only nor idempotent. */
   hasEffects: z.boolean().optional(),
   /** With these, an audience sees the batch's owner. */
   mandates: z.object({ skill: credentialSchema, state: credentialSchema.optional() }).optional(),
-  /** It is a shard of this run, and its first input has this number there. With `key`, it continues the stored calls of that runner's key. */
+  /**
+   * The batch is a shard of `run`, where its first input has the number `first`. With `key`, the shard continues
+   * the stored calls of that runner's key.
+   */
   shard: z.object({ run: z.string(), first: z.int(), key: z.string().optional() }).optional(),
 });
 export type BatchOrder = Omit<z.infer<typeof batchOrderForm>, 'budget'> & {
@@ -73,7 +76,7 @@ export interface StoredInput {
 export interface ReusedResult {
   /** The id of the batch that has made the call. */
   readonly from: string;
-  /** What that batch has paid for it. */
+  /** What the earlier batch paid for this result. */
   readonly bill?: Bill | undefined;
 }
 
@@ -96,15 +99,15 @@ export interface InputRecord {
   readonly ms?: number | undefined;
   /** Of all its tries. */
   readonly bill?: Bill | undefined;
-  /** What counts against the budget beyond the bill, because a try has not stated all that it used. */
+  /** The amount that counts against the budget beyond the bill, because a try has not stated its whole usage. */
   readonly forfeited?: Spending | undefined;
   /** The try that is under way. The state is then `running`, or `waiting` if the input is safe to repeat. */
   readonly open?: OpenTry | undefined;
   /** Its outcome is unknown, but it is safe to repeat. */
   readonly isSafe?: boolean | undefined;
-  /** The workers that were lost while they had it. */
+  /** The number of workers that were lost while they had this input. */
   readonly lostCount?: number | undefined;
-  /** It has failed for no fault of its own, when so many inputs were done. */
+  /** Set if the input failed through no fault of its own: the number of inputs that were done at that time. */
   readonly faultAt?: number | undefined;
 }
 
@@ -126,7 +129,10 @@ export interface BatchCheckpoint {
   readonly ceiling: Spent;
   /** What such a runner may have spent beyond the bill. */
   readonly forfeited?: Spending | undefined;
-  /** What the ledgers of shared models have beyond the records: the calls of lost workers, and cancelled ones. */
+  /**
+   * Spending that the ledgers of shared models show and the records do not: the calls of lost workers, and
+   * cancelled calls.
+   */
   readonly unrecorded?: Spent | undefined;
 }
 
@@ -151,7 +157,7 @@ export interface ErrorGroup {
   readonly first: number;
 }
 
-/** What keeps a running batch from being faster. `option`: its own `concurrency`, or the default of 16. */
+/** The limit that keeps a running batch from being faster. `option`: its own `concurrency`, or the default of 16. */
 export type BatchLimit = 'servers' | 'workers' | 'rate' | 'budget' | 'option' | 'inputs';
 
 /** The running inputs that a progress names. */
@@ -181,7 +187,7 @@ export interface BatchProgress {
   readonly isCancelled?: boolean | undefined;
 }
 
-/** What the owner has asked for last. */
+/** The owner's latest instructions for the batch. */
 export interface BatchWish {
   /** Increases with each retry. The inputs that have failed in an earlier round are called again. */
   readonly round: number;
@@ -191,7 +197,7 @@ export interface BatchWish {
   /** The keepers have returned to a backup, and no retry has been forced since. */
   readonly isRestored: boolean;
   readonly budget: Spending;
-  /** It replaces that of the order. */
+  /** Replaces the concurrency in the batch's order. */
   readonly concurrency?: number | undefined;
 }
 

@@ -77,7 +77,7 @@ export class WorkerSync {
     this.#workers.get(did)!.open.delete(name);
   }
 
-  /** Cancels the call if it still runs. Resolves with `undefined` if its worker does not say what it has used. */
+  /** Cancels the call if it still runs. Resolves with `undefined` if the worker does not report the call's usage. */
   end(did: Did, name: string): Promise<TabReport | undefined> {
     const worker = this.#workers.get(did)!;
     const { promise, resolve } = Promise.withResolvers<TabReport | undefined>();
@@ -86,7 +86,7 @@ export class WorkerSync {
     return promise;
   }
 
-  /** Call it when the call's outcome is stored. */
+  /** Lets the worker forget a call. Call this once the call's outcome is stored. */
   release(did: Did, name: string): void {
     const worker = this.#workers.get(did)!;
     worker.open.delete(name);
@@ -101,7 +101,10 @@ export class WorkerSync {
     }
   }
 
-  /** Call it when no call is open. A worker that misses it forgets the batch when it needs the room. */
+  /**
+   * Tells the workers that the batch is over. Call it when no call is open. A worker that misses the message
+   * forgets the batch when it needs the room.
+   */
   async close(): Promise<void> {
     const request = { do: 'sync', end: [], release: [], isLast: true } as const;
     const reachable = [...this.#workers].filter(([, { failureCount }]) => failureCount === 0);

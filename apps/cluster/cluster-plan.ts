@@ -71,7 +71,10 @@ const planSchema = z.object({
 export type ClusterPlan = z.infer<typeof planSchema>;
 export type NamedPlan = ClusterPlan & { readonly name: string };
 
-/** It holds secrets, so it travels through stdin or in a file that only this user can read. */
+/**
+ * The order that a host gets. It holds secrets, so it travels through stdin or in a file that only this user can
+ * read.
+ */
 export const hostOrderSchema = z.object({
   ...work,
   head: z.string(),
@@ -112,7 +115,7 @@ export const hostHealthSchema = z.object({
   /** Why its task of a Slurm job stops: Slurm's notice of the time limit, any other signal, or one of its `faults`. */
   end: z.enum(['notice', 'signal', 'fault']).optional(),
   release: z.string().optional(),
-  /** What `cluster up` has changed. */
+  /** The changes that `cluster up` has made. */
   changes: words.optional(),
   /** The rollout stopped before this host. */
   isSkipped: z.boolean().optional(),
@@ -128,7 +131,10 @@ export const describeLostHost = (host: string, fault: string): HostHealth => ({
   faults: [fault],
 });
 
-/** It is outside the machine's own folder, because the hosts of a Slurm job read and write it. */
+/**
+ * The folder of a cluster. It is outside the machine's own folder, because the hosts of a Slurm job read and write
+ * it.
+ */
 export function clusterFolder(name: string): string {
   if (!namePattern.test(name)) {
     throw new AmpError('AMP-1502', '--name takes up to 40 letters, digits and ._-');

@@ -27,9 +27,7 @@ export function convertCell(
   if (types.includes('string')) return String(cell ?? '');
 
   const text = String(cell ?? '').trim();
-  const converted =
-    (takesNumber ? readPlainNumber(text, usualMark) : undefined) ??
-    (types.includes('boolean') ? (readBoolean(text) ?? digitTruths.get(text)) : undefined);
+  const asNumber = takesNumber ? readPlainNumber(text, usualMark) : undefined; const asBoolean = types.includes('boolean') ? (readBoolean(text) ?? digitTruths.get(text)) : undefined; const converted = asNumber ?? asBoolean;
   if (converted !== undefined) return converted;
 
   try {
@@ -45,7 +43,8 @@ function readPlainNumber(text: string, usualMark: DecimalMark): number | Unreada
   if (parts?.unit !== '') return undefined;
 
   const readings = new Set([valueIn(parts, 'point'), valueIn(parts, 'comma')].filter(Number.isFinite));
-  if (readings.size > 1 && !text.includes(usualMark === 'point' ? '.' : ',')) {
+  const usualSeparator = usualMark === 'point' ? '.' : ',';
+if (readings.size > 1 && !text.includes(usualSeparator)) {
     return new UnreadableCell(
       `has "${text}", which can be ${[...readings].join(' or ')}. Write it without groups`,
     );

@@ -11,9 +11,9 @@ export interface DataRow {
 export interface Dataset {
   /** The file, as messages name it. */
   readonly name: string;
-  /** What `number` counts. */
+  /** The unit that `number` counts. */
   readonly unit: 'Row' | 'Line' | 'Item';
-  /** Only a table has them. */
+  /** The names of the columns. Only a table has columns. */
   readonly columns?: readonly string[];
   /** How a text cell writes fractions if it does not show that itself. @default 'point' */
   readonly decimalMark?: 'point' | 'comma';
@@ -36,7 +36,7 @@ export interface DatasetInit {
   onNote(note: string): void;
 }
 
-/** A cell without a value, such as `#DIV/0!`. It is an error only for a caller who uses it. */
+/** A cell without a value, such as `#DIV/0!`. It is an error only for a caller that uses the cell. */
 export class UnreadableCell {
   readonly problem: string;
 

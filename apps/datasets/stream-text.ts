@@ -10,7 +10,7 @@ export interface TextStream {
   readonly chunks: AsyncIterable<string>;
 }
 
-/** For a file that must be parsed at once. It is the most that a batch can store. */
+/** The size limit of a file that must be parsed at once. It equals the most that a batch can store. */
 export const wholeBytesMax = 256 * 2 ** 20;
 const startBytes = 2 ** 20;
 const lineFeed = 0x0a;

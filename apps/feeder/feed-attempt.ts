@@ -255,7 +255,7 @@ export class FeedAttempt {
     if (bill?.unknown === undefined) return;
 
     await sleep(bookingMs, signal);
-    // Without the ledgers, the bill goes on saying whose share it may lack.
+    // If the ledgers cannot be read, the bill keeps its note about whose spending it may lack.
     const [booked] = await Promise.allSettled([readRunBill(this.#agent, id, addedAt)]);
     if (booked.status === 'rejected' || booked.value === undefined) return;
 

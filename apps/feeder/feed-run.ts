@@ -7,7 +7,7 @@ import { FeedAttempt } from './feed-attempt.ts';
 import type { HeadTask } from './shard-store.ts';
 
 export interface Feeder {
-  /** Rejects if it cannot go on, as on a full disk. It resolves only after `stop`. */
+  /** Rejects if the feeder cannot go on, as on a full disk. Resolves only after `stop`. */
   readonly ended: Promise<void>;
   /** The open shards go on, and another feeder can continue at once. */
   stop(): Promise<void>;

@@ -28,7 +28,7 @@ export interface ReadTerms extends Omit<ReadInputsInit, 'onNote'> {
 export interface RunPlan {
   readonly id: string;
   readonly run: string;
-  /** As it was at the start, so that every feeder makes the same inputs of a row. */
+  /** The skill as it was at the start, so that every feeder makes the same inputs of a row. */
   readonly skill: Pick<SkillContract, 'name' | 'schemas'>;
   readonly terms: ReadTerms;
   readonly files: readonly InputFile[];

@@ -8,7 +8,7 @@ import { readInputs } from '../datasets/index.ts';
 import { FileError, type RunPlan, requireUnchanged } from './run-folder.ts';
 
 export interface ReadShard {
-  /** Each is a `StoredInput` as JSON. Only the last shard can be empty. */
+  /** The shard's inputs, each a `StoredInput` as JSON. Only the last shard can be empty. */
   readonly inputs: readonly string[];
   readonly cursor: FileCursor;
   readonly isLast: boolean;

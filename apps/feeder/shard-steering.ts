@@ -54,7 +54,7 @@ export class ShardSteering {
     return this.#looks.some(({ pause }) => pause !== undefined);
   }
 
-  /** Call it once a second. */
+  /** Gives the window the number of running inputs in all shards. Call this once a second. */
   tick(): void {
     this.#window.tick(this.#looks.reduce((sum, look) => sum + demandOf(look).runningCount, 0));
   }

@@ -46,11 +46,11 @@ export type HeadTask = QueuedTask<ShardedOrder, FeedState> & {
   record(step: string, payload: TaskPayload): Promise<void>;
 };
 
-/** More than the writes of any attempt, so a later attempt's records replace those of an earlier one. */
+/** More than the writes of any attempt, so a later attempt's records replace the records of an earlier attempt. */
 const serialsOfAttempt = 1e7;
 
 export class ShardStore {
-  /** As the keepers have it. */
+  /** The state as the keepers have stored it. */
   state: FeedState;
   readonly #agent: Agent;
   readonly #link: QueueLink;

@@ -46,7 +46,7 @@ import { readShards } from './shard-reader.ts';
 export interface ShardedRunInit
   extends Pick<StartBatchInit, 'name' | 'budget' | 'concurrency' | 'timeoutMs'> {
   readonly files: readonly string[];
-  /** The folder for the results. It belongs to one run, so it can also serve as the run's name. */
+  /** The folder for the results. The folder belongs to one run, so it can also serve as the run's name. */
   readonly folder: string;
   readonly terms?: ReadTerms | undefined;
   readonly skipNull?: boolean | undefined;

@@ -11,7 +11,7 @@ import { graceMs, watchProcessGroup } from './watchdog.ts';
 interface ProcessInit {
   readonly signal: AbortSignal;
   readonly cwd?: string;
-  /** Environment variables to add to those of this process. */
+  /** Environment variables to add to this process's environment. */
   readonly env?: Readonly<Record<string, string>>;
   /** Replaces the variables of this process. */
   readonly baseEnv?: NodeJS.ProcessEnv | undefined;

@@ -18,7 +18,10 @@ export interface ProcessChannel {
 
 export const logLineCharsMax = 4_000;
 
-/** For the node, the shared process of parts, and commands. They have their own time limit for stopping. */
+/**
+ * The channel for the node, the shared process of parts, and commands. These processes have their own time limit
+ * for stopping.
+ */
 export const ipcChannel: ProcessChannel = {
   stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
   listen(child, { onLine, onMessage }) {

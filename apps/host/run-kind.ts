@@ -24,7 +24,7 @@ export interface RunKindInit {
   readonly spreadFrom?: number | undefined;
   /** Agents are called `<name>-<number>`. @default the kind's */
   readonly name?: string | undefined;
-  /** The name in the mesh, if it differs from that of the agent's folder. */
+  /** The name in the mesh, if it differs from the name of the agent's folder. */
   readonly meshName?: string | undefined;
   /** @default the default environment */
   readonly environment?: string;
@@ -42,7 +42,7 @@ export interface RunKindInit {
   readonly warn: (name: string, line: string) => void;
   /** Receives the loss and the return of the node. @default warn */
   readonly onConnection?: (name: string, line: string) => void;
-  /** Returns the capability that proves an agent to be an instance, if it is one. */
+  /** Returns the capability that proves an agent to be an instance, if the agent is an instance. */
   readonly certify?: (did: string) => Promise<readonly CapabilityAnnouncement[]>;
   /** Called once, when all agents have joined. */
   readonly onServing?: (agents: readonly RanAgent[]) => void;

@@ -39,7 +39,8 @@ export async function maskRows<Cell>(
       if (found[next]!.start >= cellEnd) continue;
       const alone = await maskCredentials(cells[at]!, names);
       // A line of a private key is recognised only by the rows around it.
-      replace(at, position, alone === cells[at] && alone !== '' ? credentialMask : alone);
+      const isMissedAlone = alone === cells[at] && alone !== '';
+replace(at, position, isMissedAlone ? credentialMask : alone);
       while (next < found.length && found[next]!.end <= cellEnd + 1) next += 1;
     }
   }

@@ -2,7 +2,7 @@
 import { basename, dirname, join } from 'node:path';
 
 export const packedName = /\.(?:gz|xz|zst|bz2|lz4)$/i;
-/** What an operator, an editor or a crash of journald appends. */
+/** The endings that an operator, an editor or a crash of journald appends to a log's name. */
 export const backupName = /(?<=(?:[._-]|\bsys)log(?:\.\d{1,8})?)(?:\.(?:bak|orig|save)|~)$|(?<=\.journal)~$/i;
 const logName = /[._-]log$|^syslog$/i;
 const systemLogName = /\.(?:out|err|info|warn)$|^log\.[a-z]+d$|^(?:messages|secure|maillog|cron|dmesg)$/;

@@ -44,7 +44,7 @@ export interface RunsInit extends QueueInit, RunFinderInit {
 }
 
 export interface RetryRunInit {
-  /** For a batch: the new totals of the limits that it names. The others stay. */
+  /** For a batch: the new totals of the limits that are named here. The other limits stay. */
   readonly budget?: Spending | undefined;
   /** For a batch: the inputs that run at once from now on. */
   readonly concurrency?: number | undefined;
@@ -75,12 +75,18 @@ export interface Runs {
     inputs: readonly unknown[],
     init?: StartBatchInit,
   ): Promise<string>;
-  /** The latest first. Of the durable calls, it has those that wait and the latest 50 of each state. */
+  /**
+   * Lists the runs, the latest first. Of the durable calls, it lists the waiting calls and the latest 50 of each
+   * state.
+   */
   list(kinds?: readonly RunKind[]): Promise<readonly RunSummary[]>;
   show(run: string, kinds?: readonly RunKind[]): Promise<RunShown>;
   /** Resolves when the run has ended, or has paused for a reason that a returning worker, a model or free space would not remove. */
   follow(run: string, init?: FollowRunInit): Promise<RunShown>;
-  /** By agent. Except for a batch, it has only the calls of shared models. It is `undefined` if there are none. */
+  /**
+   * The run's bill by agent, or `undefined` if there are no calls. Except for a batch, the bill covers only calls
+   * of shared models.
+   */
   bill(run: string): Promise<Bill | undefined>;
   /** The inputs of a batch with their results so far, in their order. */
   results(batch: string, init?: ListInputsInit): AsyncIterable<BatchInput>;
@@ -229,9 +235,11 @@ export function openRuns(agent: Agent, init: RunsInit = {}): Runs {
     results,
     async running(said) {
       const { id, batch } = (await finder.show(said, ['batch'])) as RunShown & { kind: 'batch' };
-      return (batch.shards ? listRunningInShards : listRunning)(
+      const listTasks = (batch.shards ? listRunningInShards : listRunning);
+const batchTask = await agent.queue(flowsQueue, init).show(id);
+return listTasks(
         link,
-        await agent.queue(flowsQueue, init).show(id),
+        batchTask,
       );
     },
     async readReply(said) {
@@ -242,10 +250,10 @@ export function openRuns(agent: Agent, init: RunsInit = {}): Runs {
     compare: (first, second) => compareBatches(results(first), results(second)),
 
     async cancel(said) {
-      // The name of a schedule is also that of its batches.
+      // The name of a schedule is also the name of its batches.
       const ownId = idOfBatch(said, (init.owner ?? agent).did);
       const isSchedule = (await finder.list(['schedule'])).some(({ id }) => id === ownId);
-      const run = await finder.show(isSchedule ? ownId : said, isSchedule ? ['schedule'] : undefined);
+      const run = await (isSchedule ? finder.show(ownId, ['schedule']) : finder.show(said));
 
       if (run.kind === 'schedule') await queueOf(run).unschedule(run.id);
       else if (run.kind === 'call' || run.kind === 'job') await queueOf(run).cancel(run.id);

@@ -14,7 +14,7 @@ import type { FlowShown } from '../workflows/open-flows.ts';
 export const runKinds = ['batch', 'call', 'workflow', 'job', 'schedule'] as const;
 export type RunKind = (typeof runKinds)[number];
 
-/** `approval`: it waits for a person. `failed`: it has ended, and a part or all of it has not succeeded. */
+/** `approval`: the run waits for a person. `failed`: the run has ended, and a part or all of it has not succeeded. */
 export type RunState = 'waiting' | 'running' | 'approval' | 'paused' | 'done' | 'failed' | 'cancelled';
 
 export interface RunSummary {
@@ -107,7 +107,7 @@ function describeCancellation({ notes = [] }: TaskRecord): string {
   return text ? `cancelled, because ${printableLine(text, 500)}` : 'cancelled';
 }
 
-/** Adds the largest of the viewer's batches to the note of one that waits for room. */
+/** Adds the largest of the viewer's batches to the note of a run that waits for room. */
 export function nameLargest<Run extends RunSummary>(run: Run, tasks: readonly TaskRecord[]): Run {
   const largest = tasks
     .flatMap(({ id, storedBytes }) => (storedBytes === undefined ? [] : { id, storedBytes }))

@@ -11,7 +11,7 @@ import { findLabels } from './score-reply.ts';
 export type ReadCase = EvalCase & { readonly isCorrected?: boolean };
 
 interface ReadCasesInit {
-  /** It precedes the text of each case. */
+  /** A question that precedes the text of each case. */
   readonly question?: string | undefined;
   readonly options?: readonly string[] | undefined;
 }
@@ -55,7 +55,7 @@ async function readTable(
 
   for await (const { place, read } of readRecords(path, onNote)) {
     isVoted = read('voted') !== undefined;
-    const cell = (name: string) => (isVoted ? readCsvField(read(name) ?? '') : (read(name) ?? '')).trim();
+    const cell = (name: string) => { const field = read(name) ?? ''; return isVoted ? readCsvField(field).trim() : field.trim(); };
     const label = cell('label') || cell('answer');
     const text = cell('text');
     const ask = joinParagraphs(init.question ?? (text && cell('question')), text || cell('question'));

@@ -29,7 +29,10 @@ export function scoreReply(
 
 export const isRight = (evalCase: Checks, reply: string) => scoreReply(evalCase, reply) === 1;
 
-/** Answers are labels if they are words, and most of them repeat. A reply must then end with one, so "not spam" is no "spam". */
+/**
+ * Answers are labels if they are words, and most of them repeat. A reply must then end with a label, so "not spam"
+ * does not count as "spam".
+ */
 export function findLabels(answers: readonly string[]): readonly string[] | undefined {
   const groups = groupSpellings(answers);
   const singleCount = groups.filter(({ length }) => length === 1).length;

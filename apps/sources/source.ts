@@ -9,7 +9,10 @@ import type { TimeSettings } from './kinds/log/timestamps.ts';
 import type { RowSelection } from './kinds/row-selection.ts';
 import type { Scan } from './scan/scan.ts';
 
-/** One thing to read, such as a file. It is plain data, because it is sent to the thread or process that reads it. */
+/**
+ * One thing to read, such as a file. An input is plain data, because it is sent to the thread or process that reads
+ * it.
+ */
 export interface SourceInput {
   readonly kind: string;
   /** The name under which it is cited. */
@@ -19,7 +22,7 @@ export interface SourceInput {
   readonly modifiedAtMs?: number;
   /** For a database: the only tables that its owner shares. */
   readonly sharedTables?: readonly string[] | undefined;
-  /** What the input's owner has stated about its times. */
+  /** The settings that the input's owner has stated for reading its times. */
   readonly times?: TimeSettings | undefined;
   /** The owner's formats of access logs, in the notation of nginx or Apache. */
   readonly logFormats?: readonly string[] | undefined;

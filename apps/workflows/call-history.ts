@@ -25,7 +25,7 @@ export interface CallStep extends Pick<StepReport, 'name' | 'state' | 'by' | 're
 export interface CallHistory extends CallShown {
   readonly label: string;
   readonly state: string;
-  /** Of the code that took its steps and ended it. */
+  /** The versions of the code that took the call's steps and ended the call. */
   readonly versions: readonly string[];
   readonly steps: readonly CallStep[];
   readonly entries: readonly FlowEntry[];

@@ -29,7 +29,9 @@ export function describeFlowState({ end, questions, standing, task, entries }: F
   if (waits !== undefined) return waits;
   const left = standing?.gaps.filter((gap) => gap.left !== undefined).length ?? 0;
   if (standing === undefined || standing.current !== undefined) return describeTaskState(task);
-  return `rests${standing.nextAt ? ` until ${showMoment(standing.nextAt)}` : ''}${left > 0 ? `; left to a person: ${left}` : ''}`;
+  const untilSuffix = standing.nextAt ? ` until ${showMoment(standing.nextAt)}` : '';
+const leftSuffix = left > 0 ? `; left to a person: ${left}` : '';
+return `rests${untilSuffix}${leftSuffix}`;
 }
 
 /** The workflow's name and the input values that distinguish this run. */

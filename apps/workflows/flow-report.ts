@@ -17,7 +17,7 @@ export interface StepReport extends Omit<StepEnd, 'state'> {
   readonly by: readonly string[];
   readonly spent: FlowCost;
   readonly files: readonly FileReference[];
-  /** The workers' `result` messages, as they signed them. */
+  /** The workers' `result` messages, as the workers signed them. */
   readonly certificates: readonly JsonObject[];
 }
 

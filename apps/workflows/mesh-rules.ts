@@ -71,7 +71,7 @@ export async function readMeshRules(agent: Agent): Promise<SignedRules | undefin
   );
 }
 
-/** Returns a function that yields the current mesh rules and the workflow's own rules. Both apply. */
+/** Returns a function that yields the current mesh rules and the workflow's own rules. A run must obey both sets. */
 export function followRules(agent: Agent, own?: FlowRules): () => Promise<readonly BindingRules[]> {
   let last: { readonly atMs: number; readonly read: Promise<SignedRules | undefined> } | undefined;
   return async () => {

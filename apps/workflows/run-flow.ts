@@ -43,7 +43,7 @@ export async function runFlow(
     load: new WorkerLoad(),
     seeking: new Set<string>(),
   };
-  // A handler's Stop cancels the run. Its steps keep only the account, because those that undo must still run.
+  // A handler's Stop cancels the run. The run's steps keep only the account, because undo steps must still run.
   const scope = readWorkScope();
   const cancelled = signalIn(scope, signal ?? neverAborted());
   const forSteps = scope && { ...scope, signal: neverAborted(), deadlineAt: undefined };

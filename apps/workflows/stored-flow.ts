@@ -19,7 +19,7 @@ export interface FlowOrder extends Pick<CheckFlowInit, 'set'> {
   /** The files that the requester attached. */
   readonly files: readonly FileReference[];
   readonly baseCommit?: string | undefined;
-  /** An earlier run, and those of its steps that need not be done again. */
+  /** An earlier run, and its steps that need not be done again. */
   readonly from?: { readonly id: string; readonly steps: readonly string[] } | undefined;
 }
 
@@ -27,7 +27,7 @@ export interface FlowCheckpoint {
   readonly format: number;
   /** The key that every runner of this run uses, so that answers reach the current runner. */
   readonly key: string;
-  /** Files that hold the older journal entries. Each is written once, and `entries` holds the rest. */
+  /** Files that hold the older journal entries. Each file is written once, and `entries` holds the rest. */
   readonly pages: readonly FileReference[];
   readonly entries: readonly FlowEntry[];
   readonly standing?: FlowStanding | undefined;

@@ -170,7 +170,7 @@ function printPreview(
 
 const isTrusted = ({ isPersonal, isServeOnly }: MeshMember) => !isPersonal && !isServeOnly;
 
-/** What keeps the limits of personal and serve-only machines from holding, and what they cost. */
+/** Describes what undermines the limits of personal and serve-only machines, and the drawbacks of those limits. */
 export function describeWeakSpots(nodes: readonly MeshMember[]): readonly string[] {
   const members = nodes.filter(({ state }) => state === 'member' || state === 'operator');
   const silent = members.filter(({ answers }) => !answers).map(showMachine);

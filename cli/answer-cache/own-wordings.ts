@@ -17,8 +17,7 @@ export function chooseWording(
   const store = openAnswerFiles();
   const key = hash('sha256', question);
   const kept = store.load(bucket, key);
-  const other: string | undefined =
-    sameAs?.trim() ?? (fresh === true || kept === undefined ? undefined : JSON.parse(kept));
+  let other: string | undefined = sameAs?.trim(); if (fresh !== true && kept !== undefined) other ??= JSON.parse(kept);
   if (other === undefined) {
     if (kept !== undefined) store.save(bucket, key, null);
     return undefined;

@@ -21,7 +21,7 @@ export function describeFacts(facts: Facts, only?: ReadonlySet<number>): readonl
   return below(undefined, '');
 }
 
-/** The positions of these facts, of those that dispute them, and of all that led to either. */
+/** The positions of these facts, of the facts that dispute them, and of all facts that led to either kind. */
 export function listRelated(facts: Facts, positions: readonly number[]): ReadonlySet<number> {
   const related = new Set(
     [...facts.keys()].filter(

@@ -60,11 +60,13 @@ export function explainSentence(words: string, out: string, isJson: boolean): vo
   const positions = sources.map(({ by, text }) =>
     facts.findIndex((fact) => fact.by === by && fact.text === text),
   );
-  // A pooled fact is in the job's brief. It reaches the knowledge graph only if the team votes on it.
+  // A pooled fact is in the job's brief. The fact reaches the knowledge graph only if the team votes on it.
   const claims = sources.map(({ claim }, at) => (positions[at]! < 0 ? claim : undefined));
   for (const [at, { number, by, place, text }] of sources.entries()) {
-    print(
-      `[${number}] ${by}${place === undefined ? '' : `: ${place}`}${claims[at] === undefined ? '' : `, claim ${claims[at]}`}`,
+    const placeSuffix = place === undefined ? '' : `: ${place}`;
+const claimSuffix = claims[at] === undefined ? '' : `, claim ${claims[at]}`;
+print(
+      `[${number}] ${by}${placeSuffix}${claimSuffix}`,
       block(text, '  │ '),
     );
   }

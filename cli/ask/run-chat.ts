@@ -63,7 +63,8 @@ export async function runChat(
         const { state, steps, draft, withdrawn, questions } = now.turns.at(-1)!;
         const step = `${withdrawn ? 'The draft is being replaced. ' : ''}${steps.at(-1) ?? 'Asking the mesh'}…`;
         const [question] = (process.stdin.isTTY && questions) || [];
-        live(state === 'running' && question === undefined ? draft || step : '');
+        const isWorking = state === 'running' && question === undefined;
+live(isWorking ? draft || step : '');
         if (question !== undefined && question.id !== open?.id) note(describeQuestion(question));
         open = question;
       }

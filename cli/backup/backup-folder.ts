@@ -40,7 +40,7 @@ const isTransient = (name: string) =>
   /^(snapshot-|backup\.json$)|\.(partial|graph-view(-\w+)?|sqlite-\w+|sqlite\.(pid|open)|db-\w+|db\.pid)$/.test(
     name,
   );
-/** The node's file of settings, where it has one. */
+/** The node's file of settings, if the node has such a file. */
 export const savedConfigFile = 'ampmesh.yaml';
 /** The state file of the service, if the service runs the node. */
 export const savedServiceFile = 'service.yaml';

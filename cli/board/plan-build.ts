@@ -124,7 +124,7 @@ export async function planBuild(
   const described = describePlan(plan, shown, { spent, sandbox: builder.sandbox });
   if (flags.dryRun === true) print(...(flags.json === true ? [json(plan)] : described));
   else note(...described);
-  if (flags.dryRun !== true && (flags.yes === true || (await confirm('Start the build?')))) {
+  const shouldStart = flags.dryRun !== true && (flags.yes === true || (await confirm('Start the build?'))); if (shouldStart) {
     return startBuild(agent, { name: `${boardName}-${id}`, repository, terms, plan, spent });
   }
   const path = join(await findGitFolder(repository), 'ampmesh-plan.yaml');
@@ -189,7 +189,7 @@ function readPlanFile(path: string): unknown {
   }
 }
 
-/** An empty folder becomes a repository, even inside another one. Its first commit is empty, and unique. */
+/** An empty folder becomes a repository, even inside another repository. The first commit is empty, and unique. */
 async function ensureRepository(): Promise<void> {
   const names = readdirSync('.');
   if (names.length > 0 && (await findRepository('.')) !== undefined) return;

@@ -37,12 +37,14 @@ export async function runBuild(
   const { signal } = terminal;
   const workerCount = readCount('--workers', flags.workers ?? '3', 64);
   const saved = flags.join === true ? undefined : await readSavedSearch();
-  const isSearch =
-    (flags.minimize ?? flags.maximize ?? flags.join ?? (goal === undefined ? saved : undefined)) !==
+  const resumedSearch = (goal === undefined ? saved : undefined);
+const isSearch =
+    (flags.minimize ?? flags.maximize ?? flags.join ?? resumedSearch) !==
     undefined;
   checkSearchFlags(goal, flags, isSearch);
   if (isSearch) return (await import('../swarm/run-search.ts')).runSearch(goal, flags, saved, terminal);
-  if (goal !== undefined && (goal.trim() === '' || goal.length > goalCharsMax || flags.cancel === true)) {
+  const isGoalRefused = goal !== undefined && (goal.trim() === '' || goal.length > goalCharsMax || flags.cancel === true);
+if (isGoalRefused) {
     throw new AmpError('AMP-1502', `Give either a goal of 1 to ${goalCharsMax} characters, or --cancel.`);
   }
   const file = readBuilderFile(flags.agent, note);

@@ -137,7 +137,7 @@ export function listAgentFiles(folder: string | undefined): readonly string[] {
 }
 
 interface HealthInit {
-  /** Those that are known already. */
+  /** The faults that are known already. */
   readonly faults?: readonly string[];
   /** A failing replica counts as a fault. */
   readonly judgesReplicas: boolean;

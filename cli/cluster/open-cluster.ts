@@ -40,7 +40,10 @@ export async function startWatching(folder: string, cluster: string): Promise<vo
   }
 }
 
-/** Call it before a change of the job, which the service would otherwise change too. */
+/**
+ * Stops the service from watching a Slurm job. Call this before changing the job, or the service would change it
+ * too.
+ */
 export async function stopWatching(folder: string): Promise<void> {
   const part = (await listParts())?.find(({ kind, target }) => kind === 'slurm' && target === folder);
   if (part !== undefined) await removePart(part.name);

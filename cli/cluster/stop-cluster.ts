@@ -6,7 +6,10 @@ import { exitCodes } from '../terminal/exit.ts';
 import { json, note, print } from '../terminal/screen.ts';
 import { type ClusterFlags, openJob, openPlan, refuse, stopWatching } from './open-cluster.ts';
 
-/** Named hosts leave the plan, even if they do not answer. Without names, those that were never reached leave it. */
+/**
+ * Named hosts leave the plan, even if they do not answer. Without names, the hosts that were never reached leave
+ * the plan.
+ */
 export async function stopCluster(words: readonly string[], flags: ClusterFlags): Promise<void> {
   const { folder, plan } = openPlan(flags);
   const { unreached = [] } = plan;

@@ -290,9 +290,10 @@ async function answer({ flows, shown, word, flags }: AboutRun, verdict: 'approve
       "The workflow policy requires an operator's approval. Repeat the command with --operator on a machine that runs a node.",
     );
   }
-  print(
+  const verdictWord = verdict === 'approve' ? 'approved' : 'denied';
+print(
     flags.json === true
       ? json({ ...asked, verdict })
-      : `${verdict === 'approve' ? 'approved' : 'denied'}: ${question}`,
+      : `${verdictWord}: ${question}`,
   );
 }

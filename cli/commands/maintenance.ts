@@ -155,7 +155,7 @@ function restoreService(list: BackupList, data: string): boolean {
   const files = join(data, serviceFolder);
   if (isInPlace && !existsSync(serviceFile())) {
     writePrivateFile(serviceFile(), text);
-    // With this copy, the service knows that it has run. So it keeps the grants of an earlier release.
+    // With this copy, the service knows that it has run. The service therefore keeps the grants of an earlier release.
     writePrivateFile(homeFolder('service', 'last-valid.yaml'), text);
     if (existsSync(files)) cpSync(files, homeFolder(), { recursive: true, force: false });
     rmSync(files, { recursive: true, force: true });

@@ -158,7 +158,7 @@ async function readLimits(flags: TokenFlags): Promise<GuestLimits | undefined> {
   );
   const find = (wanted: string): readonly string[] => {
     const named = online.filter(({ did, name }) => did === wanted || isAgentNamed(name, wanted));
-    // The replicas of an agent are one agent, also those that start later.
+    // The replicas of an agent count as one agent, including replicas that start later.
     const lasting = named.map((agent) =>
       agent.identity && agent.did !== wanted
         ? { did: agent.identity, name: agent.identityName ?? agent.name }
@@ -167,7 +167,8 @@ async function readLimits(flags: TokenFlags): Promise<GuestLimits | undefined> {
     const found = [...new Map(lasting.map((agent) => [agent.did, agent])).values()];
     const names = found.map(({ name }) => name);
     const areDistinct = new Set(names).size === names.length;
-    if (found.length > 0 && areDistinct && (found.length === 1 || !names.join().includes('/'))) {
+    const isUnambiguous = (found.length === 1 || !names.join().includes('/'));
+if (found.length > 0 && areDistinct && isUnambiguous) {
       return found.map(({ did }) => did);
     }
     const problem =

@@ -97,7 +97,8 @@ export function findServiceNode(
 }
 
 /**
- * Waits while a node is starting, because it may be the intended one. It does not wait if a matching node already runs.
+ * Waits while a node is starting, because it may be the intended node. Does not wait if a matching node already
+ * runs.
  */
 export function waitForStartingNode(named?: string): void {
   const names = named?.split(',').map((entry) => entry.trim());

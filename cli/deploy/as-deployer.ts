@@ -17,7 +17,10 @@ export interface Deployer {
   readonly agent: Agent;
   /** The user's own key. */
   readonly key: AgentKey;
-  /** Of that key and of this machine's passes. Hosts show logs and errors for them. */
+  /**
+   * The proofs of the deployer's key and of this machine's passes. Hosts show logs and errors in return for these
+   * proofs.
+   */
   readonly proofs: readonly Proof[];
   readonly survey: Surveyor;
   /** Changes the plan, and notifies the hosts. */

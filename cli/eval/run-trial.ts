@@ -24,7 +24,7 @@ export interface TrialFlags extends AgentFlags {
   readonly options?: readonly string[];
 }
 
-/** While the slowest agent answers one case, the others go on with the next ones. */
+/** While the slowest agent answers one case, the other agents go on with the next cases. */
 const casesAtOnce = 4;
 /** The trial ends early if this many cases in a row get no answer at all. */
 const failuresMax = 8;

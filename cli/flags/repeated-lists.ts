@@ -36,7 +36,7 @@ function joinRepeats(command: Command, option: Option): void {
 
 function join({ long }: Option, earlier: string, value: string): string {
   if (long !== '--approve') return `${earlier},${value}`;
-  // A list of tools includes those that write.
+  // A list of tools includes the tools that write.
   if (!approvalRules.includes(earlier) && value === 'writes') return earlier;
   if (approvalRules.includes(value)) return value;
   if (earlier === 'all') return earlier;

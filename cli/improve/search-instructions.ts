@@ -45,7 +45,10 @@ interface Candidate {
 
 /** GEPA shows three cases. More show a pattern better, and make a lucky win rarer. */
 const batchSize = 8;
-/** Each has already been retried, so the server is down or refuses the requests. */
+/**
+ * Each failed request has already been retried, so this many in a row mean that the server is down or refuses the
+ * requests.
+ */
 const failuresInRowMax = 3;
 
 export function countAnswersMax({ training, validation, test }: CaseSplit, rounds: number): number {

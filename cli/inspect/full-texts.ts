@@ -8,7 +8,7 @@ import type { Envelope } from '../../protocol/messages.ts';
 /** The maximum number of ids per request to a node. */
 const askedMax = 64;
 
-/** Texts by message; those that no node keeps any more are left out. */
+/** Returns the texts by message id. Texts that no node keeps any more are left out. */
 export async function readFullTexts(
   nodes: readonly NodeAccess[],
   ids: readonly string[],

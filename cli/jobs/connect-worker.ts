@@ -20,7 +20,7 @@ export function findMachineName(flags: NodeChoice): string {
   return node?.keyFile === undefined || node.name === 'node' ? hostname() : node.name;
 }
 
-/** Connects a worker that runs until it is stopped. It fails over between nodes and never gives up. */
+/** Connects a worker that runs until it is stopped. The worker fails over between nodes and never gives up. */
 export async function connectWorker(flags: NodeChoice, { isLasting = true } = {}): Promise<Agent> {
   const agent = await connectAgent({
     nodes: findNodes(flags, 'agent').map(followAddress),

@@ -134,8 +134,7 @@ function listKeepers(flags: KeeperFlags, migratedTo?: WorkStoreKind): Promise<vo
     if (flags.json === true) {
       return print(json({ keepers: items, leader: explain.leader, external: explain.external }));
     }
-    const describe = (node: string) =>
-      `${node === explain.leader ? 'leads' : 'answers'}${node === agent.node ? ' (this node)' : ''}`;
+    const describe = (node: string) => { const role = node === explain.leader ? 'leads' : 'answers'; return node === agent.node ? `${role} (this node)` : role; };
     print(
       table(
         ['keeper', 'DID', 'state'],

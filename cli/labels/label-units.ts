@@ -54,7 +54,8 @@ export async function labelUnits(units: readonly Unit[], run: LabelRun): Promise
       spent = addSpending(spent, job.spent);
       if (decided.size > 0) run.onDone(decided);
       for (const [unit, items] of job.flawed) run.onFlawed?.(unit, items);
-      // Voters that stayed have all tried a flawed unit. If they gave up, it must not stop them again before the others.
+      // Voters that stayed have all tried a flawed unit. If they gave up, that unit goes last, so that it does not stop
+      // them again before the other units.
       const missed = batch
         .filter(({ unit }) => !decided.has(unit) && (job.hasNoVoter || !job.flawed.has(unit)))
         .sort((a, b) => Number(job.flawed.has(a.unit)) - Number(job.flawed.has(b.unit)));

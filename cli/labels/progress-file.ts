@@ -32,7 +32,7 @@ export function openProgressFile(out: string, run: string, isFresh: boolean) {
       if (reply !== undefined) addReply(key, reply);
       else if (!done.has(key)) done.set(key, items);
     } catch (error) {
-      // An empty line, or one that a crash has cut off. Its unit is done again.
+      // The line is empty, or a crash has cut it off. Its unit is done again.
       if (!(error instanceof SyntaxError)) throw error;
     }
   }

@@ -124,7 +124,7 @@ export const assistantSettings: Readonly<Record<string, AssistantSettings>> = {
     file: '.qwen/settings.json',
     folder: '.qwen',
     servers: 'mcpServers',
-    // Without this setting, the model has to search for the tools before it sees them.
+    // Without this setting, the model has to search for the tools before it can use them.
     more: { alwaysLoadTools: true },
     variable: { name: 'QWEN_HOME', replaces: '.qwen' },
     hooks: { file: '.qwen/settings.json', format: 'claude', events: { ...events, failed } },

@@ -77,7 +77,7 @@ export async function checkConsent(consent: Consent, audience: Audience, hasHook
   if (problem !== undefined) throw new AmpError('AMP-1502', `Nothing was written. ${problem}`);
 }
 
-/** What one assistant will do, and what it cannot. */
+/** Describes what an assistant will do with this consent, and what it cannot do. */
 export function describeConsent(product: string, consent: Consent, given: Audience): readonly string[] {
   const adapter = adapters[product];
   const audience = given ?? readNotesAudience();

@@ -45,7 +45,7 @@ export interface InstallFlags extends McpFlags {
 
 export async function installInAssistants(named: readonly string[], flags: InstallFlags): Promise<void> {
   const home = resolve(flags.home ?? homedir());
-  // The variables describe the user's own home folder, not that of --home.
+  // The variables describe the user's own home folder, not the folder that --home names.
   const locate = (name: string) =>
     locateSettings(assistantSettings[name]!, home, flags.home === undefined ? process.env : {});
   const chosen = chooseAssistants(named, home, locate);

@@ -20,7 +20,7 @@ interface Undo {
   readonly entry: object | undefined;
   /** The whole file before, in base64; none if there was none. */
   readonly bytes: string | undefined;
-  /** SHA-256 of the file as it was written; empty once others have changed it too. */
+  /** SHA-256 of the file as it was written; empty once another program or the user has changed the file too. */
   readonly written: string;
 }
 

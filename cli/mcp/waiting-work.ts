@@ -40,7 +40,10 @@ export function publishWaitingWork(assistant: Assistant, folder: string): () => 
   return publish;
 }
 
-/** The work of the assistant in this folder. Returns `undefined` if there is none, or if it cannot be told from others there. */
+/**
+ * The work of the assistant in this folder. Returns `undefined` if there is none, or if several assistants there
+ * cannot be told apart.
+ */
 export function findWaitingWork(folder: string, name: string | undefined): WaitingWork | undefined {
   const names = existsSync(folderOfAgents()) ? readdirSync(folderOfAgents()).sort() : [];
   const inside = `${realpathSync(folder)}${sep}`;

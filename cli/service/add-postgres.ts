@@ -176,7 +176,7 @@ function splitPassword(target: string): Server {
   return { url: url.href, password };
 }
 
-/** `all` means those of today, so that a later table is not shared unasked. */
+/** `all` means the tables that exist now, so that a later table is not shared unasked. */
 async function chooseTables(server: Server, wanted: readonly string[]): Promise<readonly string[]> {
   const relations = await readCatalogue(server, Date.now() + trialMs).catch((error: Error) => {
     const todo = 'Check the URL with psql. Give a password in PGPASSWORD, or with --key.';

@@ -22,8 +22,8 @@ export async function refuseCopy(data: string): Promise<void> {
 }
 
 /**
- * With the original's keys, the shares and agents would count as its own, and move back and forth. Their audiences,
- * exclusions and indexes stay.
+ * With the original's keys, the shares and agents would count as the original's, and move back and forth. Their
+ * audiences, exclusions and indexes stay.
  */
 export function setAgentKeysAside(): void {
   const files = globSync('agents/*/{key,agent.db*}', { cwd: homeFolder() });

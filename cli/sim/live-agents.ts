@@ -16,7 +16,7 @@ import { type LiveInit, startScenarioMesh } from './live-team.ts';
 const nodesMax = 40;
 /** Judgement: nodes that share a busy process answer by then. */
 const joinLimitMs = 30_000;
-/** What real nodes cannot be asked for. */
+/** The fields of a scenario that real nodes do not support. */
 const virtualOnly = [
   'faults',
   'churn',

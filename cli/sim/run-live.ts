@@ -87,7 +87,8 @@ async function runBoth(
   const isCounted = (metric: string) =>
     ownMetrics.get(metric) !== 'measure' &&
     (live.some((run) => metric in run) || readAliased(peersModel.metrics, metric) === undefined);
-  // What no agent counted in a run is 0; what none measured is missing, as are figures of the model and the observer.
+  // A counter that no agent raised in a run is 0. A measure that no agent took is missing, as are the figures of the
+  // model and the observer.
   const zeros = Object.fromEntries(file.metrics.filter(isCounted).map((metric) => [metric, 0]));
   const pick = (run: Figures) =>
     Object.fromEntries(

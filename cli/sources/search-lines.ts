@@ -74,7 +74,7 @@ async function grep(filter: LineFilter, flags: LineFlags): Promise<void> {
 
 /** Runs until it is interrupted. A lasting gap is reported when it begins. */
 async function tail(sources: Sources, agent: Agent, filter: LineFilter, flags: LineFlags): Promise<never> {
-  // A silent host keeps its place in the cursor, so the others need not wait for it.
+  // A silent host keeps its place in the cursor, so the other hosts need not wait for it.
   const { since, until, ...scope } = { ...readScope(flags), silenceMs: 2_000 };
   if (hasBound({ since, until }) || (flags.context ?? flags.limit) !== undefined) {
     throw new AmpError(

@@ -17,7 +17,7 @@ import { normalizeQuestion } from '../improve/split-cases.ts';
 export interface DraftInit {
   readonly folder: string;
   readonly requests: readonly string[];
-  /** Known answers on the subject. The draft does not see those that it is tried on. */
+  /** Known answers on the subject. The draft does not see the cases that it is tried on. */
   readonly cases: readonly EvalCase[];
   readonly signal: AbortSignal;
 }

@@ -97,10 +97,12 @@ const shareOf = ({ before, after }: Comparison) =>
   Math.abs(after - before) / Math.max(Math.abs(before), Math.abs(after));
 
 function describeComparison({ before, after, runs, noise }: Comparison): string {
-  const change =
+  const plusSign = after > before ? '+' : '';
+const changePercent = ((100 * (after - before)) / Math.abs(before));
+const change =
     before === 0
       ? ''
-      : ` (${after > before ? '+' : ''}${((100 * (after - before)) / Math.abs(before)).toPrecision(3)} %)`;
+      : ` (${plusSign}${changePercent.toPrecision(3)} %)`;
   const error =
     runs === 1
       ? ''
@@ -196,8 +198,10 @@ export function showProgress(
     shownCount += fresh.length;
     const isFast = fresh.length > attemptLinesMax;
     for (const { worker, isMerge, idea, failure, claimed } of isFast ? [] : fresh) {
-      write(
-        `${oneLine(worker, 64)} ${isMerge ? 'merged' : 'tried'}: ${oneLine(idea, 100)} → ${failure === undefined ? showScore(claimed) : `failed: ${oneLine(failure, 300)}`}`,
+      const verb = isMerge ? 'merged' : 'tried';
+const outcome = failure === undefined ? showScore(claimed) : `failed: ${oneLine(failure, 300)}`;
+write(
+        `${oneLine(worker, 64)} ${verb}: ${oneLine(idea, 100)} → ${outcome}`,
       );
     }
     for (const attempt of view.attempts.filter(

@@ -181,8 +181,10 @@ export async function planFlowFile(
       past: flags.fresh ? [] : listPastRuns(),
     });
     writeFileSync(save, plan.text, { flag: 'wx' });
-    (flags.run ? note : print)(
-      flags.json === true ? json({ ...plan, file: save }) : block(plan.text.trimEnd()),
+    const writePlan = (flags.run ? note : print);
+const planText = flags.json === true ? json({ ...plan, file: save }) : block(plan.text.trimEnd());
+writePlan(
+      planText,
     );
     note(`Planned by ${plan.source}; checked, and saved as ${save}.`);
   });

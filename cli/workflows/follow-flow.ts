@@ -85,8 +85,9 @@ export async function followFlow(flows: Flows, id: string, owner: string | undef
         );
       }
       files = now;
-      await sleep(
-        shown.questions.length > 0 || (shown.standing && !shown.standing.current)
+      const isResting = shown.questions.length > 0 || (shown.standing && !shown.standing.current);
+await sleep(
+        isResting
           ? lookMs.resting
           : lookMs.working,
       );

@@ -9,7 +9,10 @@ const leadingName = /^[\p{L}\p{N}_-]+/u;
 const placeholder = /\{\{\s*([\p{L}\p{N}_-]+)([\p{L}\p{N}_.-]*)\s*\}\}/gu;
 const nameLengthMax = 40;
 
-/** The last step gets the subgoal's name, so that other steps can use its output. It waits for all the others. */
+/**
+ * The last step gets the subgoal's name, so that other steps can use its output. The last step waits for all other
+ * steps.
+ */
 export function inlineSteps(parent: string, subgoal: Subgoal, steps: MethodSteps): MethodSteps {
   const names = Object.keys(steps);
   const used = new Map(names.map((name) => [name, listUsedSteps(steps[name], names)]));

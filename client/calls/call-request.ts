@@ -6,7 +6,7 @@ import type { TextConsent } from './text-consent.ts';
 export interface CallRequest
   extends Pick<FrameOf<'call'>, 'skill' | 'checked' | 'chooser' | 'credential' | 'step' | 'part'> {
   readonly value: unknown;
-  /** Without a payer, they get that of the running handler. Their consent is taken from `consent`. */
+  /** If these terms name no payer, they get the payer of the running handler. Their consent is taken from `consent`. */
   readonly terms?: RequestTerms | undefined;
   readonly timeoutMs: number;
   /** The deadline in Unix ms, if `timeoutMs` has begun earlier. */

@@ -138,7 +138,10 @@ export interface Refusal {
   readonly to: Did | undefined;
 }
 
-/** Reads the error of `requestTask`. It returns a refusal only if the worker has declined the task as it would a call. */
+/**
+ * Reads the error of `requestTask`. Returns a refusal only if the worker has declined the task in the way in which
+ * it would refuse a call.
+ */
 export function readRefusal(error: unknown): Refusal | undefined {
   if (!(error instanceof AmpError) || error.facts.type !== 'decline') return undefined;
 

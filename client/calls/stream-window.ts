@@ -21,7 +21,7 @@ export class StreamAcks {
   #count = 0;
   #sinceMs: number | undefined;
 
-  /** Call it before the reader gets an item. */
+  /** Notes when an item was first offered. Call this before the reader gets an item. */
   noteOffered(atMs: number): void {
     this.#sinceMs ??= atMs;
   }

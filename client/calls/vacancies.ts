@@ -87,14 +87,14 @@ export class Vacancies {
     }
   }
 
-  /** Call it when work has taken a place. */
+  /** Counts a start, and uses up one offer. Call this when work has taken a place. */
   noteStart(): void {
     this.#startedCount += 1;
     if (this.#offers.shift() === undefined) return;
     if (this.#init.describe().freeCount > 0) setTimeout(() => this.noteFree(), quickFailureMs);
   }
 
-  /** Call it when a place may be free. The work that has waited longest gets it. */
+  /** Offers free places to the work that has waited longest. Call it when a place may have become free. */
   noteFree(): void {
     if (this.#requests.size === 0) return;
     this.#offers = this.#offers.filter(({ until }) => until > Date.now());

@@ -6,7 +6,10 @@ import type { Envelope } from '../../protocol/messages.ts';
 import { isJobTraffic } from '../../protocol/own-marks.ts';
 
 const gatherMs = 50;
-/** Most ids per receipt. It is far below the node's limit of unacknowledged messages, even for large ones. */
+/**
+ * The most ids in one receipt. This is far below the node's limit of unacknowledged messages, even for large
+ * messages.
+ */
 const gatheredMax = 8;
 
 export function createAcknowledger(send: (receipt: object, mayWait: boolean) => void) {

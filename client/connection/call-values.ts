@@ -25,7 +25,7 @@ export function openCallValues(
   mayLoseNode: boolean,
   reportsArrivals: () => boolean,
 ): CallValues & { noteArrivals(arrivals: Arrivals): void; restore(): Promise<void>; close(): void } {
-  /** Each with the timer of its call's deadline. */
+  /** The values that were sent, each with the timer of its call's deadline. */
   const sent = new Map<SentValue, ReturnType<typeof setTimeout>>();
   let sentBytes = 0;
   const budget = new InlineBudget();

@@ -23,7 +23,7 @@ interface ClockProblem {
 const problems = new WeakMap<Agent, ClockProblem>();
 let latestText: string | undefined;
 
-/** Call it once for each agent, right after connecting. */
+/** Follows the node's reports of a clock problem. Call this once for each agent, right after connecting. */
 export function followClockProblem(agent: Agent): void {
   latestText = undefined;
   agent.on('up', () => problems.delete(agent));

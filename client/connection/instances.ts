@@ -22,7 +22,7 @@ export function listNamed(agents: readonly AttachedAgent[], name: string): Attac
   return [lasting, members].find(({ length }) => length > 0) ?? named;
 }
 
-/** The instances that can best take work. One that is stopping has withdrawn its capabilities. */
+/** The instances that can best take work. An instance that is stopping has withdrawn its capabilities. */
 export function listServing(instances: readonly AttachedAgent[]): AttachedAgent[] {
   const rank = ({ isOnline, capabilities }: AttachedAgent) =>
     2 * Number(isOnline) + Number(capabilities.length > 0);

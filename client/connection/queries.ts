@@ -75,7 +75,7 @@ export interface AttachedAgent {
   readonly isOnline: boolean;
   /** Set if it has left without withdrawing these skills, while its node runs or has stopped in order. */
   readonly away?: { readonly forMs: number; readonly skills: readonly string[] };
-  /** Both are set while the agent's machine is silent. */
+  /** `verdict` and `machine` are set while the agent's machine is silent. */
   readonly verdict?: 'suspect' | 'lost';
   readonly machine?: string;
   readonly capabilities: readonly string[];

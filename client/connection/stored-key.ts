@@ -1,4 +1,4 @@
-/** Keys that are stored in the home folder. Each is created at first use. */
+/** Keys that are stored in the home folder. Each key is created at first use. */
 import { AmpError } from '../../protocol/errors.ts';
 import { type AgentKey, createAgentKey, readAgentKey } from './agent-key.ts';
 import { findHomeFolder } from './find-local-nodes.ts';

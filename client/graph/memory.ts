@@ -34,14 +34,17 @@ export interface Memory extends SharedValues {
   /** `kind` may be your own, such as `works-at`. Resolves with the relation's id, which `retract` takes. */
   relate(kind: string, from: string, to: string): Promise<string>;
   retract(entity: string, reason?: string): Promise<void>;
-  /** For the author or an operator: erases all versions of a claim on every node. Its id cannot be used again. */
+  /**
+   * For the author or an operator: erases all versions of a claim on every node. The claim's id cannot be used
+   * again.
+   */
   erase(entity: string): Promise<ErasedClaim>;
   /** Vote which side of a conflict to keep. */
   resolve(conflict: string, keep: string, reason?: string): Promise<void>;
   query(query?: MemoryQuery): Promise<Listed<Known>>;
   /** Like `query`, with all notices about the result. */
   search(query: MemoryQuery): Promise<MemorySearch>;
-  /** Lists relations by id. With `entity`, only those that start or end there. */
+  /** Lists relations by id. With `entity`, only the relations that start or end at that entity. */
   relations(filter?: {
     readonly entity?: string;
     readonly kind?: string;
@@ -58,7 +61,10 @@ export interface Memory extends SharedValues {
   open(): Promise<Listed<Known>>;
   /** Finds solved problems that are semantically similar, to avoid repeating work. */
   isKnown(problem: string, min?: number): Promise<readonly Known[]>;
-  /** Deposits a trace. It is not resent after a lost connection, because counting it twice is worse than losing it. */
+  /**
+   * Deposits a trace. The deposit is not resent after a lost connection, because counting it twice is worse than
+   * losing it.
+   */
   deposit(mark: Mark): Promise<void>;
   sense(location: string, isPrefix?: boolean): Promise<readonly SensedMark[]>;
   /** Write a document together with the other members: a Yjs document that any editor can bind to. */

@@ -18,8 +18,8 @@ export interface MemoryContribution {
 /** The work that an agent proposes to do in response to a change in the graph. */
 export interface Plan {
   /**
-   * Describes the planned contribution. It is announced before the work and compared with others' claims and
-   * announcements.
+   * Describes the planned contribution. The summary is announced before the work, and compared with other agents'
+   * claims and announcements.
    */
   readonly summary: string;
   work(): Promise<readonly MemoryContribution[]>;

@@ -20,7 +20,7 @@ export interface OwnBudgetInit {
   readonly budget: { readonly [Kind in keyof Spending]?: number | undefined } & {
     readonly per?: BudgetPeriod;
   };
-  /** What this machine has recorded for a UTC day, or for `ever`. */
+  /** The spending that this machine has recorded for a UTC day, or for `ever`. */
   readonly readSpent: (period: string) => Spending;
   readonly onProblem: (problem: string) => void;
 }
@@ -45,14 +45,17 @@ export interface AdmittedCall {
   readonly hold: Hold;
   /** The grant for the node that serves the call. */
   readonly grant: Grant | undefined;
-  /** Call it if the grant did not cover the call. Returns that budget's error, unless the grant was all that it wanted. */
+  /**
+   * Call this if the grant did not cover the call. Returns that budget's error, unless the grant was all that the
+   * call wanted.
+   */
   fallShort(): AmpError | undefined;
 }
 
 interface Hold {
   /** Absent if nothing was wanted, or no size is limited. */
   readonly grant: Grant | undefined;
-  /** Call it once. It never rejects. */
+  /** Settles the hold with the amount that was used. Call it once. The promise never rejects. */
   settle(used: Spending): Promise<void>;
 }
 

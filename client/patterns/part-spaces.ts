@@ -71,7 +71,7 @@ function joinSpace(
   const ready = joining.then(async () => {
     if (!isComplete()) await sleep(gatherMs, signal, (wake) => space.onChange(() => isComplete() && wake()));
   });
-  // Whoever uses the space gets the error.
+  // The error goes to any caller that uses the space, so it must not count as unhandled here.
   void Promise.allSettled([ready]);
 
   const { post, digest, leave } = space;

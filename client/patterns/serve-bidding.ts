@@ -53,7 +53,7 @@ export function serveContracts(agent: Agent, handler: ContractHandler, init: Ser
   return serveWork(agent, own, { concurrencyMax: openMax, ...init, only: 'contracts' }).stop;
 }
 
-/** Bids for the parts of `formCoalition`, and does those that it wins. */
+/** Bids for the parts of `formCoalition`, and does the parts that it wins. */
 export function serveCoalitions(agent: Agent, handler: CoalitionHandler, init: ServeWorkInit = {}) {
   const own = toWorkHandler(handler, ({ skills: [skill], mail, space }) => ({
     skill,

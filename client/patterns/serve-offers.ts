@@ -15,7 +15,7 @@ export type Refusal = { readonly refuse: string };
 /** A bid, a reason why not, or silence. */
 export type OfferAnswer = BidOffer | Refusal | undefined;
 
-/** An award with the call for bids that it follows. It is stored in this form, so a restart loses neither. */
+/** An award with the call for bids that it follows. The two are stored together, so a restart loses neither. */
 export type AwardWithCall = DeliveredOf<'award'> & { readonly storedCall?: Cfp | undefined };
 
 export interface OffersInit {

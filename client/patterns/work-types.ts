@@ -29,7 +29,7 @@ export interface Work extends WorkHand {
   readonly conversation?: unknown;
   /** For a task of an A2A caller: the id that the tasks of one conversation share. */
   readonly contextId?: string | undefined;
-  /** The git commit that the requester has checked out, if it named one. */
+  /** The git commit that the requester has checked out, if the requester named a commit. */
   readonly baseCommit?: string | undefined;
   /** The skills named in the call, or the single skill of this part of a team's job. */
   readonly skills: readonly string[];

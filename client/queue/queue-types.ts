@@ -84,7 +84,10 @@ export type SuspendTerms = Omit<QueueWith<'suspend'>['tasks'][number], 'id' | 'f
 
 /** One attempt at a task of a state queue. */
 export interface KeyedTask extends QueuedTask<string, string>, Pick<TaskClaimed, 'heartbeat'> {
-  /** Call it before an effect. It returns a promise only if it must ask the keepers, and that rejects if the lease has ended. */
+  /**
+   * Confirms that the lease still holds. Call it before a side effect. It returns a promise only if it must ask the
+   * keepers, and the promise rejects if the lease has ended.
+   */
   confirmLease(): Promise<void> | undefined;
   /** The call was cancelled or has missed its deadline, and this attempt only undoes its steps. */
   readonly isUndoing: boolean;

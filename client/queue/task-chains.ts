@@ -2,7 +2,10 @@
 import type { TaskClaimed } from '../../protocol/queue/task-record.ts';
 
 export interface TaskChains {
-  /** Tells the running handler's account of a task whose LLM calls it will not see. It never rejects. */
+  /**
+   * Tells the running handler's account of a task whose LLM calls the account will not see. The promise never
+   * rejects.
+   */
   noteAdded?(): Promise<unknown> | undefined;
   /** The chain of a task that the running handler adds. */
   describeNext(delayMs: number | undefined): string | undefined;

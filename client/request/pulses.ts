@@ -12,7 +12,7 @@ export const pulseLeaseMs = 3 * pulseMs;
 const abortsMax = 100;
 const abortMs = 1_000;
 
-/** Aborts its holders unless it is renewed in time. It has no timer while it has no holder. */
+/** A lease aborts its holders unless it is renewed in time. It runs no timer while it has no holder. */
 class Lease {
   readonly #holders = new Set<AbortController>();
   readonly #onFree: () => void;

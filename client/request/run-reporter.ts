@@ -55,7 +55,7 @@ export class RunReporter {
     }
   }
 
-  /** Shows the whole text so far. One that does not continue the previous text replaces it. */
+  /** Shows the whole text so far. A text that does not continue the previous text replaces it. */
   showPartial(text: string): void {
     if (this.#isClosed) return;
 

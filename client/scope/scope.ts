@@ -22,7 +22,7 @@ export interface WorkTerms {
   readonly journal?: { readonly idle: { readonly deadlineAt: number } } | undefined;
 }
 
-/** What changes while a handler runs. The scopes of its steps share it. */
+/** The state that changes while a handler runs. The scopes of the handler's steps share this state. */
 export interface WorkLife {
   /** How many methods of `self` it waits for. */
   waitCount: number;
@@ -85,7 +85,10 @@ export async function runForPayer<Value>(payer: Payer | undefined, work: () => V
   }
 }
 
-/** For a scope that only the agent's stop ends. Each gets its own, because Node.js warns about many listeners. */
+/**
+ * A signal for a scope that ends only when the agent stops. Each scope gets its own signal, because Node.js warns
+ * about a signal with many listeners.
+ */
 export const neverAborted = () => new AbortController().signal;
 
 /** Aborts when the scope is cancelled, or one of the others aborts. */

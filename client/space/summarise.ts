@@ -44,7 +44,7 @@ export type SummaryRequest = {
 /** Characters per entry and entries per request, chosen to stay well within the message size limit. */
 const excerptLength = 1_000;
 const entriesMax = 100;
-/** The maximum number of entries that the summary's claim names as evidence. Its value lists all of them. */
+/** The maximum number of entries that the summary's claim names as evidence. The claim's value lists all entries. */
 const evidenceMax = 32;
 
 /**

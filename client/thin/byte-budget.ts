@@ -1,7 +1,10 @@
 /** Limits the memory that a node holds for one thin agent. */
 import { thinLimits } from '../../protocol/connections/thin.ts';
 
-/** What a waiting call takes beside its value. With it, a full queue of the default size still fits. */
+/**
+ * The bytes that a waiting call takes beside its value. With this overhead, a full queue of the default size still
+ * fits.
+ */
 const overheadBytes = 2_048;
 
 export class ByteBudget {

@@ -49,7 +49,10 @@ export class SkillFinder {
     return defineSkill({ ...contract, input, output }) as unknown as AnySkill;
   }
 
-  /** Only the requester decides who sees an input. It is told once if bidders would need that. */
+  /**
+   * Only the requester decides who sees an input. The requester is warned once if bidders would need to see the
+   * input.
+   */
   async warnOfHiddenInput(skill: AnySkill): Promise<void> {
     if (this.#examined.has(skill.name) || this.#examined.size >= declaredMax) return;
     this.#examined.add(skill.name);

@@ -7,7 +7,7 @@ import { type Position, type SendSliceRequest, SliceHolder } from '../../protoco
 import { addSpending, findExcess, maxSpending, type Spending } from '../../protocol/budget/spending.ts';
 import type { Spent } from '../../protocol/models/thinking.ts';
 
-/** What the account of this attempt has counted. */
+/** The sums that the account of this attempt has counted. */
 export interface AccountSums {
   /** With the number of the running calls. */
   readonly spent: Spent;
@@ -30,14 +30,14 @@ export class AccountLease {
     this.#holder = new SliceHolder(send, () => this.#findPosition());
   }
 
-  /** What the lost calls count against the budget. */
+  /** The amount that the lost calls count against the budget. */
   get forfeited(): Spending {
     const { calls = 0, ...size } = this.#lost;
     const { tokens = 0, cost = 0 } = this.#largestCall ?? {};
     return maxSpending(size, { tokens: calls * tokens, cost: calls * cost });
   }
 
-  /** What a running call holds if nobody can cap its size. */
+  /** The amount that is reserved for a running call if nobody can cap its size. */
   get usualCall(): CallDemand | undefined {
     const { tokens, cost = 0 } = this.#largestCall ?? {};
     const limitsSize = (this.#budget.tokens ?? this.#budget.cost) !== undefined;

@@ -30,14 +30,14 @@ type Outcome = { readonly output: unknown } | { readonly error: unknown };
 interface KeptCall {
   readonly tab: Tab;
   readonly controller: AbortController;
-  /** It never rejects. */
+  /** Resolves when the call has ended, and never rejects. */
   readonly ended: Promise<Outcome & { readonly report: TabReport }>;
   endedAt?: number;
   reportedAt: number;
   charCount: number;
 }
 
-/** What this worker holds for one batch. */
+/** This worker's state for one batch. */
 interface Batch {
   readonly calls: Map<string, KeptCall>;
   news: Omit<SyncReply, 'reports'>;

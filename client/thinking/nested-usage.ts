@@ -7,7 +7,7 @@ import { sendReport } from './send-report.ts';
 /** One report is enough for a handler that adds thousands of tasks. */
 const reports = new WeakMap<WorkLife, Promise<unknown>>();
 
-/** Lists the running handler's agent as one whose spending is unknown. */
+/** Reports that the spending of the running handler's agent is unknown. */
 export function reportUnknown(agent: Agent, scope = readWorkScope()): Promise<unknown> | undefined {
   const account = scope?.terms?.account;
   if (scope === undefined || account === undefined) return undefined;

@@ -109,7 +109,10 @@ export class ReportRouter {
   }
 }
 
-/** Call it when the agent joins. Otherwise it would refuse reports to an account of its earlier life, which admits them. */
+/**
+ * Makes the agent answer usage reports. Call it when the agent joins. Otherwise the agent would refuse reports to
+ * an account of its earlier life, which admits them.
+ */
 export function answerReports(agent: Agent): void {
   ReportRouter.of(agent);
 }

@@ -19,7 +19,7 @@ export interface TabInit {
   /** Absent without a budget. */
   readonly lease: Lease | undefined;
   readonly watch: ServiceWatch;
-  /** It never rejects. */
+  /** Requests a lease. The promise never rejects. */
   requestLease(request: Omit<LeaseRequest, 'name'>): Promise<LeaseAnswer>;
 }
 

@@ -34,7 +34,9 @@ export function trimSchema(schema: SharedTool['inputSchema']): SharedTool['input
 export function describeFoundTools(tools: readonly FoundTool[]): string {
   const described = tools.map((tool) => {
     const { id, description, inputSchema, isReadOnly, needsApproval, alsoAt } = tool;
-    const marks = `${isReadOnly ? ' (read-only)' : ''}${needsApproval ? ' (waits for a person’s approval)' : ''}`;
+    const readOnlyMark = isReadOnly ? ' (read-only)' : '';
+const approvalMark = needsApproval ? ' (waits for a person’s approval)' : '';
+const marks = `${readOnlyMark}${approvalMark}`;
     const outputs = listOutputs(tool);
     return [
       `${id}${marks}: ${oneLine(description, 2_000)}`,
@@ -46,7 +48,7 @@ export function describeFoundTools(tools: readonly FoundTool[]): string {
   return described.join('\n\n') || 'No tool that is shared with you fits.';
 }
 
-/** One line, by which an LLM can choose the tool and see what it needs from others. */
+/** One line, by which an LLM can choose the tool and see what the tool needs from other tools. */
 export function summariseTool(tool: SharedTool): string {
   const inputs = oneLine(readFields(tool.inputSchema).required.join(', '), 100);
   const outputs = oneLine(listOutputs(tool), 80);

@@ -24,7 +24,7 @@ const similarityMin = 0.5;
 const tokensMax = 100_000;
 const moneyMicrosMax = 1_000_000;
 
-/** The skills among those called for that the agent announced; or a refusal. */
+/** Returns the requested skills that the agent has announced, or a refusal. */
 export function offerOwn(
   capabilities: readonly CapabilityAnnouncement[],
   { content, skills }: WorkCall,

@@ -71,7 +71,7 @@ export function createApprovalRelay(agent: Agent) {
       open = new AbortController();
       askPerson(agent, { question, opinions, signal: open.signal }).then(
         ({ verdict }) => sendOrReport(agent, { type: 'answer', to, parent, content: verdict }),
-        // The question was withdrawn, or this node refused it. It remains at the worker's node.
+        // The question was withdrawn, or this node refused it. The question remains at the worker's node.
         () => undefined,
       );
     },

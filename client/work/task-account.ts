@@ -37,7 +37,7 @@ export class TaskAccount {
   readonly #ceiling: Ceiling;
   readonly #account: Account | undefined;
   readonly #init: TaskAccountInit;
-  /** What the handler has stated with `spend`, as one thought. */
+  /** The amount that the handler has stated with `spend`. It counts as one thought. */
   #stated = nothing;
   #thought: string | undefined;
 
@@ -80,7 +80,10 @@ export class TaskAccount {
     void this.#report('alive');
   }
 
-  /** Resolves when the outer accounts have the whole bill. It has `calls` only if it is known to be exact. */
+  /**
+   * Resolves when the outer accounts have the whole bill. The result has `calls` only if that count is known to be
+   * exact.
+   */
   async close(isCancelled = false): Promise<Amount> {
     const { outer, isMetered } = this.#init;
     const account = this.#account;
@@ -91,7 +94,7 @@ export class TaskAccount {
     if (this.#thought !== undefined) await this.#report('end');
     if (account === undefined) return this.#stated;
 
-    const { calls, unknown } = (await account.close(isCancelled ? 'left' : 'closed')) ?? noUsage;
+    const closeReason = isCancelled ? 'left' : 'closed'; const { calls, unknown } = (await account.close(closeReason)) ?? noUsage;
     return { ...this.#spent, ...(unknown.length === 0 && { calls }) };
   }
 

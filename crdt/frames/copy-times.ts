@@ -8,7 +8,7 @@ export const copyTimesKey = 't/copied';
 /** A checkpoint has no room for a new field, so the id of its new epoch says that the copy was checked. */
 const checkedSuffix = 'c0b1ed01';
 
-/** Turns a random epoch id into that of a checked copy. */
+/** Turns a random epoch id into the id of a checked copy. */
 export function toCopyEpoch(randomEpoch: string): string {
   return randomEpoch.slice(0, -checkedSuffix.length) + checkedSuffix;
 }

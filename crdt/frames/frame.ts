@@ -20,7 +20,7 @@ export interface FrameContent {
   readonly mesh: string;
   readonly space: string;
   readonly author: Did;
-  /** The session key, if the author's node signs for it. It is the same for the whole epoch. */
+  /** The session key, if the author's node signs for the author. The key is the same for the whole epoch. */
   readonly key?: Did;
   /** The id of this chain: 128 random bits in hex, never a counter. Each unclean start begins a new epoch. */
   readonly epoch: string;
@@ -40,7 +40,7 @@ export interface FrameContent {
 export interface Frame extends FrameContent {
   /** 64 bytes. */
   readonly sig: Uint8Array;
-  /** What `sig` signs. */
+  /** The bytes that `sig` signs. */
   readonly signedBytes: Uint8Array;
   /** The frame's 32-byte id. */
   readonly hash: Uint8Array;

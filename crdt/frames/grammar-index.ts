@@ -241,7 +241,7 @@ export class GrammarIndex extends ChainIndex {
     const table = new TailTable();
     const known = Array.from({ length: this.count }, (_, place) => place);
     for (const place of known) table.places.set(this.cells[place * cellsEach] as string, place);
-    // The newest key has no tail yet, so skip it. Its write adds the tail.
+    // The newest key has no tail yet, so skip it. Writing the key adds the tail.
     known.pop();
     for (const place of known.sort((a, b) => this.tailAt(a) - this.tailAt(b))) {
       table.push(this.tailAt(place), place);

@@ -13,7 +13,7 @@ export interface Edit {
   readonly value: EntryValue | undefined;
 }
 
-/** What the writer needs to know about a key: the clock of its last write, and whether it has a value. */
+/** The writer's state for one key: the clock of its last write, and whether the key has a value. */
 export interface Tail {
   readonly tail: number;
   readonly isLive: boolean;

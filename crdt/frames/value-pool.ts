@@ -46,7 +46,7 @@ export class ValuePool {
     return text;
   }
 
-  /** The shape with `key` after those of `shape`, when it is known. */
+  /** The shape that has the keys of `shape` followed by `key`, if that shape is known. */
   find(shape: ValueShape, key: string): ValueShape | undefined {
     if (shape.last?.key === key) return shape.last;
     const next = shape.next.get(key);

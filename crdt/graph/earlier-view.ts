@@ -156,7 +156,7 @@ export class EarlierView {
   }
 }
 
-/** An entry's own time survives compaction, and that of its frame does not. */
+/** An entry's own time survives compaction, but the time of its frame does not. */
 function timeOf({ value, mark }: EntryChange): number {
   const at = (value as { readonly at?: unknown } | null | undefined)?.at;
   return createdAt(typeof at === 'number' ? { at } : {}, mark);

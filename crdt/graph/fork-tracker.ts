@@ -9,12 +9,12 @@ import type { ExternalFacts } from './external-facts.ts';
 import type { Attestations, EntityNode, WrittenEntity } from './graph-entity.ts';
 import { type EntityBody, type QuoteBody, readQuote } from './graph-entry.ts';
 
-/** An attested or certified entity that a fork is dropping. Its attesters can preserve it with `quoteEdit`. */
+/** An attested or certified entity that a fork is dropping. The entity's attesters can preserve it with `quoteEdit`. */
 export interface Quotable {
   readonly entity: string;
   readonly body: EntityBody;
   readonly attesters: readonly Did[];
-  /** The id of the entity's certificate, if it has one. */
+  /** The id of the entity's certificate, if the entity has a certificate. */
   readonly certificate: string | undefined;
 }
 

@@ -3,7 +3,7 @@
  * A further attestation only adds a choice, so it never lowers the result.
  */
 
-/** Each mark has a prefix for its kind. One that the policy ignores is missing. */
+/** Each mark has a prefix for its kind. A mark that the policy ignores is missing. */
 export interface Supporter {
   readonly weight: number;
   readonly agent: string;

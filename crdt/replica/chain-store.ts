@@ -21,7 +21,7 @@ export interface ChainState {
 }
 
 export interface StoredChain {
-  /** As it was when the chain was listed, and `undefined` for a new chain. */
+  /** The chain's state when the chain was listed, or `undefined` for a new chain. */
   readonly state: ChainState | undefined;
   slot(key: string): Slot | undefined;
   /** The slots with `fromTail <= tail < toTail`, in that order. */
@@ -47,7 +47,10 @@ export interface ChainStore {
   distrust(): void;
 }
 
-/** Whether an entry feeds a view in memory, such as that of traces, which needs it again after each start. */
+/**
+ * Whether an entry feeds a view in memory, such as the view of traces, which needs the entry again after each
+ * start.
+ */
 export const isResident = (key: string) => !/^[erax]\//.test(key);
 
 export class StoredIndex extends ChainIndex {

@@ -38,7 +38,7 @@ export function storeCheckpoint(author: AuthorState, checkpoint: Checkpoint): un
   author.unapplied.set(epoch, [...(author.unapplied.get(epoch) ?? []), checkpoint]);
 }
 
-/** Applies the checkpoints whose copy in `epoch` is complete, and then those whose copies they replace. */
+/** Applies the checkpoints whose copy in `epoch` is complete, and then the checkpoints whose copies they replace. */
 export function applyCheckpoints(state: ReplicaState, author: AuthorState, epoch: string): undefined {
   const { unapplied } = author;
   if (!unapplied?.has(epoch)) return;

@@ -88,7 +88,7 @@ export function readCheckpointRow(row: StoredRow): Checkpoint | undefined {
   return checkpoint.ok ? checkpoint.value : undefined;
 }
 
-/** The JSON of a row; `undefined` for one that holds none. */
+/** Parses a row as JSON. Returns `undefined` if the row holds no JSON. */
 export function parseRow(row: StoredRow): unknown {
   try {
     return typeof row.value === 'string' ? JSON.parse(row.value) : undefined;

@@ -256,7 +256,10 @@ function reportMissingChain(state: ReplicaState, head: Head, to: NodeId, answer:
   else answer.push(head);
 }
 
-/** Compares one chain's head. Requests the frames that the peer has in addition, and reports those that it lacks. */
+/**
+ * Compares one chain's head. Requests the frames that the peer has in addition, and reports the frames that the
+ * peer lacks.
+ */
 function compareHead(state: ReplicaState, head: Head, from: NodeId, answer: Head[]): undefined {
   const { author, epoch, seq } = head;
   const log = state.log(author, epoch);
@@ -307,8 +310,8 @@ export function countMissing(state: ReplicaState): number {
 }
 
 /**
- * A peer that has missed several compactions needs every checkpoint up to an epoch that is still served. It names the same
- * head until it has them all, and gets the next page each time.
+ * A peer that has missed several compactions needs every checkpoint up to an epoch that is still served. The peer
+ * names the same head until it has all these checkpoints, and gets the next page each time.
  */
 function sendCheckpoints(state: ReplicaState, log: EpochLog, to: NodeId): undefined {
   const { checkpoints } = state.author(log.author);

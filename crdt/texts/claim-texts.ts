@@ -25,7 +25,7 @@ export const textBucket = 'erasable/claim-text-1';
 export const erasureBucket = 'claim-erasure-1';
 /** Received texts wait in memory while their frames are parked. */
 const offeredBytesMax = 512 * 1024;
-/** The texts in one message. The receiver asks for those that did not fit. */
+/** The most bytes of texts in one message. The receiver asks for the texts that did not fit. */
 const messageBytesMax = 48 * 1024;
 const wantedGroup = 'wanted';
 
@@ -133,7 +133,10 @@ export class ClaimTexts {
     return expiresAt !== undefined && expiresAt <= this.#parts.nowMs();
   }
 
-  /** An entry's seal. One that was made for another entity does not count, so nobody can adopt another's text. */
+  /**
+   * An entry's seal. A seal that was made for another entity does not count, so nobody can adopt the text of
+   * another entity.
+   */
   sealOf(entry: Entry): Seal | undefined {
     const entity = entityOfEntry(entry);
     const seal = entity === undefined ? undefined : sealOf(entry.value);

@@ -32,14 +32,14 @@ export interface Sensed {
   readonly location: string;
   readonly kind: string;
   readonly amount: number;
-  /** One for each agent. Of several instances, it is the last that has deposited. */
+  /** One DID for each agent. An agent with several instances is represented by the instance that deposited last. */
   readonly authors: readonly Did[];
 }
 
 export const traceAmountMax = 1_000;
 export const halfLifeMinMs = 100;
 export const halfLifeMaxMs = 30 * 24 * 3_600_000;
-/** Maximum number of traces counted per author. Those with the lowest keys count, so all replicas agree. */
+/** Maximum number of traces counted per author. The traces with the lowest keys count, so all replicas agree. */
 export const tracesPerAuthorMax = 1_000;
 /** A trace weaker than this has expired. */
 export const vanishedBelow = 0.001;

@@ -37,7 +37,10 @@ export function noteHolder(ask: DhtQuery, search: Search, reply: BucketFacts): v
   if (refusedNodes.length >= discoveryLimits.censusNodesMax) ask.hasBlindSpot = true;
 }
 
-/** Returns the next nodes to ask for their own records. Each has at least one, so no more than are missing. */
+/**
+ * Returns the next nodes to ask for their own records. Each node has at least one record, so no more nodes are
+ * asked than records are missing.
+ */
 export function takeOrigins(
   ask: DhtQuery,
   skill: Skill,

@@ -29,7 +29,8 @@ import { readQueryVector } from './query-vector.ts';
 
 const timer = 'dht-index';
 /**
- * Local records need no storage limits, since agents' quotas bound them. They stay until they expire or are replaced.
+ * Local records need no storage limits, since agents' quotas bound their number. The records stay until they expire
+ * or are replaced.
  */
 const unlimited = {
   bucketRecordsMax: 1e6,

@@ -9,7 +9,10 @@ const usualBytes = { record: 1_600, annex: 1_200 } as const;
 /** Byte budget of a query for up to ten agents, excluding liveness probes. Larger queries get proportionally more. */
 const ceilingBytes = 122 * 1_024;
 
-/** Estimates a lookup's cost. It queries about four more nodes than it returns, and each reply lists 20 (README.md). */
+/**
+ * Estimates a lookup's cost. A lookup queries about four more nodes than it returns, and each reply lists 20
+ * (README.md).
+ */
 function estimateLookup(ring: number, ringSize: number) {
   const count = ringSize * (ring + 1) + 4;
   return { messages: 2 * count, bytes: 1_700 * count };

@@ -24,7 +24,7 @@ export function planRequests(
 ): (to: NodeId) => IndexMessageOf<'query'> {
   const known = sortCandidates(skill).slice(0, poolSize(ask));
   const have = [...known, ...skill.candidates.values().filter(({ isAbsent }) => isAbsent)];
-  // A node that is asked for its own records needs to know only about those.
+  // A node that is asked for its own records needs to know only which of its own records are already known.
   const isAskingOrigins = ask.census !== undefined && search.bucket === ownBucket;
   const byNode = isAskingOrigins ? Map.groupBy(have, ({ capability }) => capability.body.node) : undefined;
   const vector = writeQueryVector(vectors, search.bucket, skill.vector);

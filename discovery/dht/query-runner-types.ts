@@ -18,7 +18,7 @@ export interface QueryRunnerComponents extends OwnLoads {
   nextRequest(): string;
   /** The travel time to a node, or without one to any unconnected node, in ms. */
   travelMs(node?: NodeId): number;
-  /** Returns the matching records that this node stores itself, including those of its own agents. */
+  /** Returns the matching records that this node stores itself, including the records of its own agents. */
   ownRecords(bucket: string, vector: Int8Array, query: SearchQuery, nowMs: number): readonly OpenedEntry[];
   readonly self: NodeId;
   /** Whether the mesh uses the common bucket. */

@@ -19,7 +19,8 @@ export function tokenize(text: string): Token[] {
   let start = -1;
   for (let i = 0; i <= folded.length; i++) {
     const kind = i < folded.length ? kindOf(folded.charCodeAt(i)) : 0;
-    const joinsWord = kind === wordKind || (start >= 0 && (kind === signKind || kind === quoteKind));
+    const continuesWord = (start >= 0 && (kind === signKind || kind === quoteKind));
+const joinsWord = kind === wordKind || continuesWord;
     if (joinsWord) {
       if (start < 0) start = i;
       continue;
@@ -51,8 +52,10 @@ function kindOf(code: number): number {
 
 const asciiKinds = Uint8Array.from({ length: 128 }, (_, code) => {
   const char = String.fromCharCode(code);
-  const isAsciiAlphanumeric =
-    (char >= 'a' && char <= 'z') || (char >= 'A' && char <= 'Z') || (char >= '0' && char <= '9');
+  const isLetter = (char >= 'a' && char <= 'z') || (char >= 'A' && char <= 'Z');
+const isDigit = (char >= '0' && char <= '9');
+const isAsciiAlphanumeric =
+    isLetter || isDigit;
   if (isAsciiAlphanumeric) return wordKind;
   if (char === '+' || char === '#') return signKind;
   if (char === "'") return quoteKind;
@@ -116,12 +119,7 @@ function trimSigns(word: string): string {
 }
 
 function isUnspacedScript(code: number): boolean {
-  return (
-    // These ranges hold Japanese and Chinese, Korean, and Thai.
-    (code >= 0x3040 && code <= 0x9fff) ||
-    (code >= 0xac00 && code <= 0xd7af) ||
-    (code >= 0x0e00 && code <= 0x0e7f)
-  );
+  const isJapaneseOrChinese = code >= 0x3040 && code <= 0x9fff; const isKorean = code >= 0xac00 && code <= 0xd7af; const isThai = code >= 0x0e00 && code <= 0x0e7f; return isJapaneseOrChinese || isKorean || isThai;
 }
 
 function pushPairs(tokens: Token[], run: string): void {

@@ -15,9 +15,9 @@ export interface ObservedConduct {
   readonly ledCount: number;
   /** Items done well, by skill. */
   readonly doneBySkill: Readonly<Record<string, number>>;
-  /** Items it took that others had refused, dropped or never bid for. */
+  /** Items that the agent took after other agents had refused them, dropped them or never bid for them. */
   readonly rescuedCount: number;
-  /** Conflicts between others that it settled, and contributions that join two rival ones. */
+  /** Conflicts between other agents that the agent settled, and contributions that join two rival contributions. */
   readonly settledCount: number;
 }
 

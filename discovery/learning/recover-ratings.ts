@@ -18,8 +18,9 @@ const pastGapMax = 0.05;
 const count = (grades: readonly Grade[]) => tally(grades.map((grade) => ({ grade, weight: 1 })));
 
 /**
- * Leaves out the raters that contradict the requester about any bidder. If the others together still contradict it
- * about a bidder, only its own grades of that bidder count. Returns `undefined` if nobody contradicts it.
+ * Leaves out the raters that contradict the requester about any bidder. If the remaining raters together still
+ * contradict the requester about a bidder, only the requester's own grades of that bidder count. Returns
+ * `undefined` if nobody contradicts the requester.
  */
 export function dropContradicting(
   all: BidderGrades,
@@ -63,7 +64,7 @@ export function hasGoodPast(grades: readonly Grade[], rivalQuality: number, nowM
     const faded = fade(nowMs - job.at, gradeHalfLifeMs);
     good += faded * score;
     weight += faded;
-    // Half a grade allows for what five recent ones have lost.
+    // The margin of half a grade allows for the fading of five recent grades.
     if (good >= rightMin - 0.5 && good / weight >= rivalQuality - pastGapMax) return true;
   }
   return false;

@@ -31,7 +31,7 @@ export type DriftInput = {
   readonly output: string;
   /** Unit length. */
   readonly vector: Float32Array;
-  /** The output's rating from 0 to 1, if it has one. */
+  /** The output's rating from 0 to 1, if the output was rated. */
   readonly score?: number;
 };
 

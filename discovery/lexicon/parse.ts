@@ -57,7 +57,7 @@ export function readLexicon(sources: readonly string[]): readonly LexiconConcept
   return concepts.map((concept) => ({ ...concept, domain: findDomain(concept, known) }));
 }
 
-/** Returns a concept's domain. Without a domain line of its own, it inherits that of its first parent. */
+/** Returns a concept's domain. A concept without a domain line inherits the domain of its first parent. */
 function findDomain(concept: LexiconConcept, known: ReadonlyMap<string, LexiconConcept>): string {
   let at: LexiconConcept | undefined = concept;
   for (let steps = 0; at !== undefined && at.domain === '' && steps < known.size; steps++) {
@@ -74,7 +74,8 @@ export function parseLexicon(source: string): readonly LexiconEntry[] {
     const colon = text.indexOf(':');
     if (colon < 0) throw new Error(`lexicon line ${line}: "${text}" has no colon`);
     const mark = text[0]!;
-    const [names = '', general = ''] = text.slice(mark === '#' || mark === '+' ? 1 : 0, colon).split('<');
+    const nameStart = mark === '#' || mark === '+' ? 1 : 0;
+const [names = '', general = ''] = text.slice(nameStart, colon).split('<');
     const { text: name, weight } = parseWeighted(names, line);
     if (mark === '#') domain = name;
     const above = general.split(' ').filter((parent) => parent !== '');

@@ -26,7 +26,7 @@ export const reputationDefaults = {
   raterPriorStrength: 2,
   /** Minimum interval between recomputations of trust. */
   trustIntervalMs: 60_000,
-  /** Maximum number of stored outcomes. Further ones are rejected until old ones expire. */
+  /** Maximum number of stored outcomes. Further outcomes are rejected until old outcomes expire. */
   outcomesMax: 100_000,
   /** Newest outcomes stored per rater and agent, which give the mean to within 2%. Older ones count until a restart. */
   outcomesPerPairMax: 500,

@@ -7,10 +7,10 @@ const listedFilesMax = 50_000;
 
 const stat = (path: string) => lstatSync(path, { throwIfNoEntry: false });
 
-/** It only explains. A write-ahead log may hold committed rows, so nothing is deleted. */
+/** Only reports the leftovers. A write-ahead log may hold committed rows, so nothing is deleted. */
 export function findDatabaseLeftovers(folders: readonly string[] = readRegistry().flatMap(listPaths)) {
   const paths = folders.flatMap((folder) => listFolder(folder, listedFilesMax).files.map(({ path }) => path));
-  // A `.gitignore` file often hides those two files, and not their database.
+  // A `.gitignore` file often hides a database's `-wal` and `-shm` files, but not the database itself.
   const databases = new Set(paths.filter((path) => existsSync(`${path}-wal`) || existsSync(`${path}-shm`)));
 
   return [...databases].flatMap((database) => {

@@ -3,7 +3,7 @@
 import { formatLevels } from '../../apps/sources/consent/formats.ts';
 import type { Commit } from '../../apps/sources/kinds/git/read-history.ts';
 
-/** Only a setting that 0.8.0 introduced shows that a share was added with it. */
+/** Only a setting that 0.8.0 introduced shows that a share was added with that release or a later one. */
 export function inferFormats(settings: { readonly include?: readonly string[] | undefined }): number {
   const fields = ['isFile', 'unmask', 'tables', 'zone', 'timeFormats', 'isFromProfile'];
   const hasNewSetting =
@@ -14,7 +14,7 @@ export function inferFormats(settings: { readonly include?: readonly string[] | 
   return hasNewSetting ? formatLevels.wholeHistory : formatLevels.first;
 }
 
-/** What `selectFirstFormat` leaves out. */
+/** Describes the history that `selectFirstFormat` leaves out. */
 export const laterHistory = 'merges, old commits and renamed files in git history';
 
 /** The commits that a share's stored consent of 0.7.0 covers: among the newest 2,000, those with changes of their own. */

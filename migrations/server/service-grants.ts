@@ -78,7 +78,10 @@ function isHostedEntry(
   return provider !== undefined || hasCloudModel || isHosted(String(models));
 }
 
-/** A profile states its own audiences, and the owner of an assistant has chosen that of its notes in the home folder. */
+/**
+ * A profile states its own audiences, and the owner of an assistant has chosen the audience of its notes in the
+ * home folder.
+ */
 function isOpenShare(name: string, entry: PartEntry): boolean {
   if (!isShare(entry) || entry.with !== undefined || isFromProfile(name)) return false;
   if (typeof entry.folder === 'string' && resolveStatePath(entry.folder).startsWith(homeFolder())) {

@@ -16,7 +16,7 @@ import type { LocalAgent } from '../runtime/presence/index.ts';
 export interface Subject {
   readonly name: string;
   readonly kind: 'person' | 'guest' | 'machine';
-  /** One for each machine, token and key. */
+  /** One identity for each machine, token and key. */
   readonly identities: readonly Identity[];
   /** The subject has an operator node or an `operate` token, and so can give itself any access. */
   readonly isOperator: boolean;

@@ -95,8 +95,9 @@ export function gateAgent(
       ? { ...part, admitsTeam: true, owner: peer.tokens.identities.ofAccess(link?.access) }
       : undefined;
     const resource = source ?? part;
-    const who =
-      (source ? findJobRequester(peer, agent, source, message) : findBatchOwner(message)) ??
+    const knownRequester = (source ? findJobRequester(peer, agent, source, message) : findBatchOwner(message));
+const who =
+      knownRequester ??
       (await senders.identify(requester));
     const work = `${requester} ${team ?? message.id}`;
     const vote = findSeparateVote(message);

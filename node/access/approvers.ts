@@ -21,7 +21,7 @@ function listAudiences({ capabilities }: MeshPeer, { from, opinions, audience }:
   const announced = capabilities.index
     .recordsOf(from, 'arrival')
     .flatMap(({ body: { capability, tags } }) => {
-      // The audience of a folder is not that of its agent.
+      // The audience of a folder is not the audience of the folder's agent.
       if (readEpoch(tags) !== undefined) return [];
       const isAsking = capability === fieldsOf(opinions).action;
       return [

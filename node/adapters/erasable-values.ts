@@ -23,7 +23,7 @@ export class ErasableValues {
   /** A crash may have come between a deletion and its checkpoint. */
   #isInLog = true;
 
-  /** Call it outside a transaction. */
+  /** Call the constructor outside a transaction. */
   constructor(database: DatabaseSync) {
     // The pragma clears the first page of the table when that is split.
     database.exec(`PRAGMA secure_delete = FAST;
@@ -69,7 +69,7 @@ export class ErasableValues {
     this.#isInLog = true;
   }
 
-  /** Call it after a commit. It removes erased values from the write-ahead log. */
+  /** Removes erased values from the write-ahead log. Call it after a commit. */
   clearLog(): void {
     if (this.#isInLog) this.#database.exec('PRAGMA wal_checkpoint(TRUNCATE)');
     this.#isInLog = false;

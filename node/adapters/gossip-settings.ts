@@ -25,7 +25,7 @@ const rejectWeight = -6;
 const scoreCap = 10;
 /**
  * Score offset for relayed neighbours. With a negative score they still get this node's own publications and IHAVE
- * gossip, but no forwarded messages. Their relay already forwards those over the same link.
+ * gossip, but no forwarded messages. Their relay already forwards these messages over the same link.
  */
 export const relayedScore = -scoreCap;
 const graylistThreshold = -80;

@@ -31,7 +31,7 @@ const replySchema = z.object({
   admission: z.unknown().optional(),
   /** With a refusal: this node knows the invitation. */
   isKnown: z.boolean().optional(),
-  /** With a refusal that another operator node may not share: the addresses of those. */
+  /** If another operator node might not refuse: the addresses of the other operator nodes. */
   operators: z.array(z.string().max(400)).max(8).optional(),
 });
 export type InvitationRequest = z.infer<typeof requestSchema>;
@@ -45,7 +45,7 @@ const claimOf = (node: string, name: string) => utf8(`${protocol}\n${node}\n${na
 
 export const publicKeyOfInvitation = (secret: string) => keyOf(secret).export({ format: 'jwk' }).x!;
 
-/** The proof names the node, so whoever records it cannot admit another one. */
+/** The proof names the node, so an eavesdropper cannot use it to admit another node. */
 export function proveInvitation(secret: string, node: string, name: string): InvitationRequest {
   const proof = createHmac('sha256', secret).update(claimOf(node, name)).digest('base64url');
   const signature = sign(null, claimOf(node, name), keyOf(secret)).toString('base64url');
@@ -68,7 +68,7 @@ export function isProven(
 /** The inviting node's side. */
 export function answerInvitations(answer: (request: InvitationRequest) => Promise<InvitationReply>) {
   return asEncrypter('secureInbound', async (stream, signal) => {
-    writeJson(stream, await answer(requestSchema.parse(await readJson(stream, signal))));
+    const invitationRequest = requestSchema.parse(await readJson(stream, signal)); writeJson(stream, await answer(invitationRequest));
     // Keep the stream open until the other side hangs up, which it does once it has the reply.
     await readJson(stream, signal);
   });

@@ -60,7 +60,10 @@ export interface Libp2pDirectory extends Directory {
   counts(): { readonly asked: number; readonly answered: number; readonly refused: number };
 }
 
-/** Creates the directory. It registers a stream handler immediately, so call it before the transport starts. */
+/**
+ * Creates the directory. The function registers a stream handler immediately, so call it before the transport
+ * starts.
+ */
 export function createLibp2pDirectory(
   components: Libp2pDirectoryComponents,
   init: Libp2pDirectoryInit,
@@ -204,7 +207,10 @@ export function createLibp2pDirectory(
     joinLater(joinDelayMs, true);
   }
 
-  /** A client repeats it, because others reach the client only through its closest servers, and those change. */
+  /**
+   * A DHT client joins repeatedly, because other nodes reach it only through its closest servers, and those servers
+   * change.
+   */
   function joinLater(delayMs: number, isFirst: boolean): void {
     cancelJoin = clock.setTimer(clock.nowMs() + delayMs, () => {
       joinLater(rejoinMs, false);

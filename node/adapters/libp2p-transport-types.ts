@@ -41,7 +41,10 @@ export interface Libp2pTransportInit {
   readonly isRelay?: boolean;
   /** STUN servers as `host:port`. If set, relayed connections are upgraded to WebRTC where possible. Default none. */
   readonly stun?: readonly string[] | undefined;
-  /** The UDP port on which this node answers STUN requests. Its neighbours then use it. Default 0, which is none. */
+  /**
+   * The UDP port on which this node answers STUN requests. The node's neighbours then use it as their STUN server.
+   * Default 0, which is none.
+   */
   readonly stunPort?: number | undefined;
   /** Serve the Kademlia DHT while others can dial this node. Default true; false suits one that only serves agents. */
   readonly isDhtServer?: boolean;

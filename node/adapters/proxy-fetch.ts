@@ -44,7 +44,7 @@ export async function fetchPublic(url: string | URL, init?: RequestInit): Promis
   }) as unknown as Response;
 }
 
-/** What to do when a server does not answer. `local` is the advice for one that the user runs. */
+/** The advice for when a server does not answer. `local` is the advice for a server that the user runs. */
 export function adviseOnReach(url: string, local: string): string {
   if (!url.startsWith('https:')) return local;
   return mayUseProxy(url)

@@ -56,7 +56,7 @@ export function openBlobAudiences(store: Store, blobs: BlobStore, identities: Id
     /** A trusted machine applies the rule to its own clients. */
     maySend: (sha256: string, node: string) =>
       identities.mayMachine(node, 'store') || admits(sha256, () => identities.resolve(node, node, node)),
-    /** Call it before the copy is stored. */
+    /** Adopts the rule of a blob's original. Call this before the copy is stored. */
     adopt: (sha256: string, rule: unknown) => write(sha256, ruleSchema.parse(rule)),
     restrict(sha256: string, audiences: BlobRule['audiences'], access: Access): void {
       checkReader(sha256, access);

@@ -197,7 +197,10 @@ export function createBlobStore(init: BlobStoreInit): BlobStore {
     return isLookDue && freeBytes() < bytes + checkBytes ? 'the disk is nearly full' : undefined;
   }
 
-  /** Opens the partial file truncated to `offset` bytes, and returns it with the hash state of those bytes. */
+  /**
+   * Opens the partial file truncated to `offset` bytes, and returns it with the hash state of the bytes that it
+   * keeps.
+   */
   async function openAt(
     { sha256, path, isShared }: Upload,
     offset: number,

@@ -73,7 +73,7 @@ export class FilePacer {
       }
       wake(receiver);
     };
-    // A receiver resets the stream when it has the whole file. If it did so earlier, `take` reports it.
+    // A receiver resets the stream when it has the whole file. `take` reports a reset that comes earlier.
     readAcknowledgements().then(end, end);
 
     return {

@@ -24,7 +24,7 @@ interface FileUsesComponents {
 export type FileUses = ReturnType<typeof openFileUses>;
 
 export const fileUsesBucket = 'file-uses-1';
-/** The latest ones stay. A job has one space, and few agents outside it. */
+/** The most readers that are kept for a file; the latest stay. A job has one space, and few agents outside it. */
 const readersMax = 256;
 /** The input of a job with its passages is far smaller. */
 const scannedBytesMax = 4 * 2 ** 20;

@@ -12,9 +12,12 @@ import {
 export interface FileUse {
   /** A job or a message has used the file, so it may be deleted by age. */
   readonly isTemporary?: boolean;
-  /** It is a part of a batch or a workflow run, so this node needs it only while one of its rows names it. */
+  /**
+   * The file is part of a batch or a workflow run, so this node needs it only while one of the node's rows names
+   * it.
+   */
   readonly isOfRun?: boolean;
-  /** Something else has used it, so it does not go with a run. */
+  /** Something other than a run has used the file, so the file is not deleted with a run. */
   readonly isSent?: boolean;
   /** The knowledge graph names the file, so it is never deleted by age. */
   readonly isNamed?: boolean;

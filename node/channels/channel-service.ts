@@ -44,8 +44,8 @@ export interface ChannelService {
   /** Handles a channel message from a local agent. */
   followMessage(message: SealedEnvelope): void;
   /**
-   * Handles a local agent's disconnection. Its channels wait `resumeMs` for it to return, or end now if it left
-   * deliberately.
+   * Handles a local agent's disconnection. The agent's channels wait `resumeMs` for it to return, or end now if the
+   * agent left deliberately.
    */
   gone(agent: Did, hasLeft?: boolean): void;
   readonly channelCount: number;
@@ -192,7 +192,9 @@ export function createChannelService(components: ChannelServiceComponents): Chan
     if (channel.closedReason !== undefined) return;
     const { opener, acceptor } = channel.guards;
     const said = readChannelMessage(envelope);
-    const fault = checkPair(isOpener ? opener : acceptor, isOpener ? acceptor : opener, said);
+    const senderGuard = isOpener ? opener : acceptor;
+const receiverGuard = isOpener ? acceptor : opener;
+const fault = checkPair(senderGuard, receiverGuard, said);
     if (fault !== undefined) return end(channel, fault);
     const receiver = isOpener ? channel.acceptor : channel.opener;
     trimReplayBuffer(channel, from);

@@ -59,7 +59,8 @@ export function createPageSessions(
   }
 
   /**
-   * Finds the request's session. It tries every cookie of this name, since another port of the host may have set one.
+   * Finds the request's session. Every cookie of this name is tried, since another port of the host may have set
+   * such a cookie.
    */
   function find(request: Request): (Visitor & { readonly row: string }) | undefined {
     for (const pair of (request.headers.cookie ?? '').split('; ')) {

@@ -103,7 +103,10 @@ export class ResponseBudget {
   }
 }
 
-/** The bytes that the socket has handed to its handle, and those that still wait there. Node's idle timeout reads them too. */
+/**
+ * The bytes that the socket has handed to its handle, and the bytes that still wait there. Node's idle timeout
+ * reads these counts too.
+ */
 function readPosition({ socket }: ServerResponse): string {
   const handle: { bytesWritten?: number; writeQueueSize?: number } | undefined =
     socket && Reflect.get(socket, '_handle');

@@ -11,7 +11,7 @@ export function homeFolder(...inside: readonly string[]): string {
   return join(existsSync(hostFolder()) ? hostFolder() : sharedFolder(), ...inside);
 }
 
-/** The home folder of this machine alone. It is used if it exists, and may be a link to a local disk. */
+/** The home folder of this machine alone. The folder is used if it exists, and may be a link to a local disk. */
 export function hostFolder(): string {
   const named = join(sharedFolder(), 'hosts', machineName());
   if (!existsSync(named) || !lstatSync(named).isSymbolicLink()) return named;

@@ -83,7 +83,10 @@ export interface NodeAccess {
   readonly name: string;
   /** Where the operator's key is, when the node runs on this machine. */
   readonly keyFile?: string;
-  /** The local nodes with this mesh name when it was found. They decide whether another node may substitute for it. */
+  /**
+   * The local nodes with this mesh name at the time when this node was found. These nodes decide whether another
+   * node may substitute for it.
+   */
   readonly foundAmong?: readonly MeshMark[] | undefined;
 }
 

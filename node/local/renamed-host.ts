@@ -50,5 +50,5 @@ function wasOwn(home: string, isOnlyHome: boolean, mayBeOthers: (home: string) =
   if (bootId === readBootId()) return hasSameId && nameSpace === readNameSpace();
 
   if (mayBeOthers(home)) return false;
-  return (hasSameId && machineId !== '') || (isOnlyHome && isOnOwnDisk(sharedFolder()));
+  if (hasSameId && machineId !== '') return true; return isOnlyHome && isOnOwnDisk(sharedFolder());
 }

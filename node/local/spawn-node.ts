@@ -50,7 +50,7 @@ export interface NodeProcess {
 
 export { commandFlags };
 
-/** No secret. It makes the meshes of tests and benchmarks closed, like those of `ampmesh up`. */
+/** This key is not secret. It makes the meshes of tests and benchmarks closed, like the meshes of `ampmesh up`. */
 export const localSwarmKey = 'ab'.repeat(32);
 
 /** Startup can take minutes on a busy machine. A process that takes longer than this is considered hung. */
@@ -74,7 +74,7 @@ export async function killSpawnedNodes(): Promise<void> {
   await Promise.all([...running].map((child) => child.kill('SIGKILL') && once(child, 'exit')));
 }
 
-/** Starts `ampmesh node` and waits until it is ready. It listens on loopback unless the flags set an address. */
+/** Starts `ampmesh node` and waits until it is ready. The node listens on loopback unless the flags set an address. */
 export async function spawnNode(init: SpawnNodeInit): Promise<NodeProcess> {
   const isToldWhere = init.flags?.some((flag) => flag === '--listen' || flag === '--join');
   const isToldKey = init.flags?.some((flag) => flag === '--swarm-key' || flag === '--join');

@@ -5,7 +5,7 @@ import { listAbsentLibraries, type OptionalLibrary } from '../optional-libraries
 /** The other libraries are loaded when they are first needed. */
 const loadedAtStart: readonly OptionalLibrary[] = ['onnxruntime-node', 'sodium-native', 'node-datachannel'];
 
-/** Call it when the node starts. Returns the function that lists the notes. */
+/** Call this when the node starts. Returns the function that lists the notes. */
 export function watchLibraries(): () => readonly Problem[] {
   const unloaded = listAbsentLibraries().filter(({ name }) => loadedAtStart.includes(name));
 

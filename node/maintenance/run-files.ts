@@ -32,7 +32,7 @@ export function openRunFiles({ clock, peer, blobs, fileUses }: RunFilesParts) {
   }
 
   return {
-    /** Call it when a row that named the file has been deleted. */
+    /** Removes the file once it is certain to be unused. Call this when a row that named the file has been deleted. */
     release(sha256: string): void {
       // The files of a new row arrive before that row.
       const mayBeNamed = files.isPending(sha256) || !keeping.maySweepFiles;

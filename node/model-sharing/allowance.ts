@@ -13,12 +13,12 @@ export interface Allowance extends TokenCounts {
 export interface Headroom {
   readonly kind: BudgetLimit['kind'];
   readonly free: number;
-  /** What running calls have reserved, and may give back. */
+  /** The amount that running calls have reserved, and may give back. */
   readonly held: number;
   readonly isHeld: boolean;
   /** Why the keepers, which count it, cannot be asked. */
   readonly outage?: string | undefined;
-  /** It is the grant of the request's own account. */
+  /** This headroom is the grant of the request's own account. */
   readonly isGrant?: boolean;
   /** All callers share it. */
   readonly isCommon?: boolean;
@@ -49,7 +49,10 @@ export function findDemand(models: readonly ModelFacts[], demand: Demand): CallD
   return { tokens: findMost('tokens'), cost: findMost('cost'), promptTokens: demand.input };
 }
 
-/** Returns what the call may use, `wait` while other calls hold what it needs, or the budget that does not cover it. */
+/**
+ * Returns the call's allowance. Returns `wait` while other calls hold the amount that it needs, and `usedUp` if a
+ * budget does not cover it.
+ */
 export function allow(
   budgets: readonly Headroom[],
   { price, window }: ModelFacts,

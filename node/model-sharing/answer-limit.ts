@@ -1,12 +1,13 @@
 /**
- * The limit that a budget adds to a request without one. Providers count it against their rate and their window, so a
- * large one can slow or break a call that works without it. After a model has objected, its whole answers start with a
- * short limit. One that this cuts off is asked for again, within the same reservation.
+ * The limit that a budget adds to a request that has no limit. Providers count the limit against their rate and
+ * their window, so a large limit can slow or break a call that works without it. After a model has objected, its
+ * whole answers start with a short limit. An answer that the short limit cuts off is asked for again, within the
+ * same reservation.
  */
 import type { TokenCounts } from '../../protocol/models/model-prices.ts';
 import type { Allowance } from './allowance.ts';
 
-/** What this node has seen of one model's answers. */
+/** This node's observations of one model's answers. */
 export interface AnswerSizes {
   hasObjected?: boolean;
   largest?: number;
@@ -51,7 +52,10 @@ export class AnswerLimit {
     return true;
   }
 
-  /** Call it with each whole answer. Returns whether to ask for it again, with a higher limit. */
+  /**
+   * Call this with the usage of each whole answer. Returns whether to ask for the answer again, with a higher
+   * limit.
+   */
   raiseAfter(used: TokenCounts, isCut: boolean): boolean {
     const sizes = this.#sizes;
     sizes.largest = Math.max(sizes.largest ?? 0, used.output);

@@ -82,7 +82,7 @@ export class ServerExchange {
     return this.#last.answer?.completion.usage?.cacheRead;
   }
 
-  /** What all tries have used so far. */
+  /** The usage of all tries so far. */
   get used(): Used {
     const sum = { input: 0, output: 0, cost: undefined as number | undefined };
 

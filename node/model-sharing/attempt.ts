@@ -8,7 +8,7 @@ import { type CallHead, callEnded, encodeHead, wireHeaders } from './wire.ts';
 export interface AttemptReply {
   readonly headers: IncomingHttpHeaders;
   readonly status: number;
-  /** It throws if the answer breaks off. */
+  /** Reading the body throws if the answer breaks off. */
   readonly body: AsyncGenerator<Buffer>;
 }
 

@@ -16,12 +16,12 @@ import type { CatalogEntry } from './catalog.ts';
 type Asker = Pick<Caller, 'access' | 'payer' | 'readers'>;
 
 export interface CallableServers {
-  /** Those that are up, and may get the call. It stays the same list while they do. */
+  /** The servers that are up, and may get the call. The list stays the same object while they do. */
   readonly usable: readonly CatalogEntry[];
   /** Their different windows and prices. */
   readonly models: readonly ModelFacts[];
   readonly hasOllama: boolean;
-  /** Also those that are down, or are not for this caller. */
+  /** All servers, including servers that are down or are not for this caller. */
   readonly known: readonly CatalogEntry[];
   /** The first that can chat. If none is usable, the call of another says why. */
   readonly chatModel: string | undefined;
@@ -43,7 +43,7 @@ export function createCallableServers(
         .isAllowed && identities.admitsPayer(rule, payer, identity);
   }
 
-  /** Without a name, it has the servers of all models. */
+  /** Finds the servers of the model `asked`, or of all models if no name is given. */
   function find(asked: string | undefined, asker: Asker): CallableServers {
     const { access, payer, readers } = asker;
     const catalog = listAll();

@@ -6,7 +6,10 @@
 import type { ModelServer } from '../../protocol/models/shared-models.ts';
 import type { ModelService } from '../llm-scheduler/index.ts';
 
-/** The prompt tokens that a server has looked up in its prefix cache since its start, and those that it has found. */
+/**
+ * The prompt tokens that a server has looked up in its prefix cache since its start, and how many of them it has
+ * found.
+ */
 export interface CacheCounts {
   readonly queries: number;
   readonly hits: number;
@@ -129,7 +132,7 @@ export class EngineSlots {
     if (this.#engines.delete(url)) this.#scheduler.setSlots(url, undefined);
   }
 
-  /** Those that the calls of stored runs may fill. */
+  /** The number of slots that the calls of stored runs may fill. */
   slotsOf(url: string): number {
     return this.#engines.get(url)?.estimate.slots ?? this.#scheduler.loadOf(url).slots;
   }

@@ -18,7 +18,7 @@ export interface LeasedBudgetInit {
 
 type Room = Pick<Headroom, 'free' | 'held' | 'isHeld' | 'outage'>;
 
-/** Of what is left. A lost machine forfeits it. */
+/** A share of the remaining budget. A lost machine forfeits this share. */
 const spare = 0.05;
 /** Between two requests: while calls begin or end, while they wait for other nodes, and while they only run. */
 const pauseMs = { busy: 1_000, lacking: 200, running: 30_000 };
@@ -51,7 +51,7 @@ export class LeasedBudget {
     this.#holder = new SliceHolder(init.send, () => this.#findPosition());
   }
 
-  /** It holds nothing, and the keepers have its sums. */
+  /** The lease holds nothing, and the keepers have its sums. */
   get isAtRest(): boolean {
     return this.#timer === undefined && this.#updating === undefined;
   }
@@ -71,7 +71,7 @@ export class LeasedBudget {
     return { free, held: own.held + unleased, isHeld: true };
   }
 
-  /** Call it while a call that can use this much waits. */
+  /** Asks the keepers for more budget if it is needed. Call this while a call that can use this much is waiting. */
   want({ tokens = 0, cost = 0 }: Grant): void {
     // The answer has the call judged again.
     if (this.#updating !== undefined) return;
@@ -85,13 +85,13 @@ export class LeasedBudget {
     this.#plan(isLacking ? this.#answeredAt + pauseMs.lacking - Date.now() : 0);
   }
 
-  /** Call it when a call begins, and when it ends. */
+  /** Notes activity. Call this both when a call begins and when it ends. */
   noteCall(hasBegun: boolean): void {
     this.#isBusy ||= hasBegun;
     this.#plan(pauseMs.busy);
   }
 
-  /** What the other nodes have spent. If the keepers do not answer, it is the latest that is known. */
+  /** The amount that the other nodes have spent. If the keepers do not answer, the latest known amount is returned. */
   async readOthers(): Promise<Spending> {
     if (Date.now() - this.#readAt >= verdictMs) {
       this.#readAt = Date.now();

@@ -11,14 +11,17 @@ export const loadedPath = '/loaded';
 const memorySchema = z.object({
   /** The shared models that it will hold after its running calls. */
   loaded: z.array(z.string()),
-  /** The time since its last call through the mesh. It is 0 during one. */
+  /** The time since the server's last call through the mesh. It is 0 during a call. */
   idleMs: z.number().min(0),
   loadMs: z.number().min(0),
-  /** For how long it has had calls without completing one. */
+  /** How long the server has had calls without completing one. */
   stalledMs: z.number().min(0).optional(),
 });
 export type ServerMemory = z.infer<typeof memorySchema>;
-/** By the DID that announces the server. One that does not tell what it has loaded is left out. */
+/**
+ * The memory of each server, by the DID that announces it. A server that does not report its loaded models is left
+ * out.
+ */
 export const memoriesSchema = z.record(z.string(), memorySchema);
 
 const psSchema = z.object({ models: z.array(z.object({ name: z.string(), digest: z.string().optional() })) });
@@ -41,7 +44,7 @@ const newState = () => ({
   readAt: 0,
   running: [] as string[],
   usedAt: 0,
-  /** When it last completed a call, or got one while it was idle. */
+  /** When the server last completed a call, or got a call while it was idle. */
   progressedAt: 0,
   /** The time until the latest reply of a loaded model began. */
   warmMs: 0,

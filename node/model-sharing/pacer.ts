@@ -14,7 +14,7 @@ const halvingMs = 135_000;
 const forgottenAge = 5;
 /** With fewer accepted calls between two refusals, the space was far too short. */
 const steadyCalls = 6;
-/** What each refusal adds to the space. */
+/** The factor by which each refusal widens the spacing between calls. */
 const margin = 1.03;
 /** One measurement widens the space at most by this factor. */
 const growthMax = 1.5;

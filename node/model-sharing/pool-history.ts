@@ -101,7 +101,7 @@ export class PoolHistory {
     this.#book(agent, { refusals: 1 });
   }
 
-  /** Call it when a call begins to wait. */
+  /** Tracks one call of the agent. Call this when the call begins to wait. */
   track(agent: string) {
     let state: 'waiting' | 'running' = 'waiting';
     this.#advance(agent).waiting += 1;

@@ -31,7 +31,7 @@ export interface UsageQuestion extends UsageQuery, Pick<OwnUsageComponents, 'nam
   readonly only: string | undefined;
 }
 
-/** What the keepers have of temporary machines, by node. */
+/** The usage of temporary machines that the keepers have stored, by node. */
 export type StoredUsageByNode = ReadonlyMap<string, readonly ModelUsage[]>;
 
 /** @param only the payer who asks, unless that is the operator */

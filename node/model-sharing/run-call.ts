@@ -70,7 +70,7 @@ async function passOn(call: Call, reply: ServerReply, exchange: ServerExchange):
     return refuse(stream, apiOf(route), 502, 'AMP-2704', why, headers);
   }
 
-  // Without a stated pause, the pacer chooses one.
+  // If the reply states no pause, the pacer chooses the pause.
   if (cause?.fault === 'rate') call.onLimited(Date.now(), cause.retryAfterMs || undefined);
 
   const headers = {

@@ -28,7 +28,7 @@ const newCounts = () => ({
 export class RunLoads {
   readonly #runs = new BoundedCache<string, ReturnType<typeof newCounts>>(runsMax);
 
-  /** Call it when a call begins to wait. */
+  /** Tracks one call of the run. Call this when the call begins to wait. */
   track(run: string, model: string, isHosted: boolean) {
     const counts = this.#runs.get(run, newCounts);
     let state: 'waiting' | 'running' = 'waiting';

@@ -16,12 +16,12 @@ export interface Call {
   readonly allowance: Allowance;
   readonly signal: AbortSignal;
   readonly post: Post;
-  /** What earlier calls have shown of the model. */
+  /** The facts that earlier calls have shown of the model. */
   readonly learned: AnswerSizes & { readonly refusedFields: Set<string> };
   /** Stores the call's reservation, if it has a budget. */
   readonly onSending: () => void;
   readonly onLimited: OnRefused;
-  /** What it has used. It is absent if the LLM server was not called, or has refused for no fault of the input. */
+  /** The call's usage. It is absent if the LLM server was not called, or has refused for no fault of the input. */
   used?: Used;
   isComplete?: boolean;
   /** The LLM server has refused it, or has broken off. */

@@ -94,7 +94,7 @@ export class ServerPool {
 
 const toSeed = (digest: string) => Number.parseInt(digest.slice(0, 8), 16);
 
-/** Without it, the highest bits alone would rank the servers. */
+/** Mixes the bits of a hash. Otherwise the highest bits alone would rank the servers. */
 function mix(value: number): number {
   const half = Math.imul(value ^ (value >>> 16), 0x45d9f3b);
   return Math.imul(half ^ (half >>> 16), 0x45d9f3b);

@@ -39,7 +39,7 @@ const toKey = (...fields: readonly string[]) => fields.map((field) => field.repl
 export class UsageRows {
   readonly #store: Store;
   readonly #nowMs: () => number;
-  /** What is not stored yet, by bucket and key. */
+  /** The changes that are not stored yet, by bucket and key. */
   readonly #changes = {
     [totalsBucket]: new Map<string, UsageSums>(),
     [detailsBucket]: new Map<string, UsageSums>(),

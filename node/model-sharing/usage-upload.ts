@@ -4,7 +4,7 @@ import type { AskKeepers } from './ask-keepers.ts';
 import type { UsageRows } from './usage-rows.ts';
 
 const levels: readonly UsageLevel[] = ['agents', 'runs'];
-/** With the longest labels, they fit a request. */
+/** The rows in one upload. This many fit into a request even with the longest labels. */
 const rowsAtOnce = 50;
 const retryMs = 1_000;
 

@@ -12,7 +12,7 @@ export interface Spent {
 }
 
 export interface JobRecord {
-  /** The id of the source message, if there is one. A later record with the same id replaces this one. */
+  /** The id of the source message, if there is one. A later record with the same id replaces this record. */
   readonly id: string;
   readonly kind: 'heard' | 'asleep' | 'judging' | 'declined' | 'offer' | 'invited' | 'spent';
   readonly at: number;

@@ -12,7 +12,7 @@ export interface EndedAccess {
   readonly trusted: readonly NamedMachine[];
   /** Machines of the person that stay on request. */
   readonly kept: readonly NamedMachine[];
-  /** Machines of the person that stay, because they are operators. Their role must end first. */
+  /** Machines of the person that stay, because they are operators. Their role as operators must end first. */
   readonly operators: readonly NamedMachine[];
   /** Members that belong to no person, in case one of them is this person's. */
   readonly unassigned: readonly NamedMachine[];

@@ -55,7 +55,7 @@ export interface MeshMember {
   readonly isRetired?: boolean;
   readonly isServeOnly?: boolean;
   readonly labels?: readonly string[];
-  /** For a serve-only machine: the labels that it may have. */
+  /** For a serve-only machine: the labels that the machine may have. */
   readonly allowedLabels?: readonly string[];
   readonly expiresAt?: number | undefined;
 }
@@ -65,7 +65,10 @@ export interface MeshMembers {
   /** False until the mesh first uses jobs or queues. */
   readonly hasKeepers?: boolean;
   readonly nodes: readonly MeshMember[];
-  /** The DIDs of all operators. One that is not among `nodes` is a recovery key, or a node that was never seen here. */
+  /**
+   * The DIDs of all operators. An operator that is not among `nodes` is a recovery key, or a node that was never
+   * seen here.
+   */
   readonly operators: readonly string[];
 }
 
@@ -281,7 +284,7 @@ export class MembershipAdmin {
 
   async #announceRoles(names: readonly NameRecord[], isLimited: boolean): Promise<MeshChanged> {
     const { tokens } = this.#peer;
-    // With only the join link, the machine could return under a new key as a trusted one.
+    // With only the join link, the machine could return under a new key as a trusted machine.
     const mustClose = isLimited && tokens.admissions.admits(otherNodes);
     const admissions = tokens.admit(mustClose ? this.#closing(otherNodes) : []);
     const unheard = await this.tell({ names, admissions });

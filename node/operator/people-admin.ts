@@ -36,7 +36,7 @@ export type ShownName = Pick<NameRecord, 'name' | 'kind' | 'members' | 'limits'>
 
 export interface PeopleChanged {
   readonly unheard: readonly UnconfirmedNode[];
-  /** What the removal of a person has ended. */
+  /** The access that the removal of a person has ended. */
   readonly ended?: Omit<EndedAccess, 'unheard'> & Pick<ShownName, 'tokens' | 'groups'>;
 }
 

@@ -30,11 +30,14 @@ export interface Access {
   readonly limits?: GuestLimits;
   /** Set for a token that may call only these skills, and only over HTTP. */
   readonly skills?: readonly string[];
-  /** Set instead for the node's own agent that calls those skills. They may have a state that is closed to others. */
+  /**
+   * Set instead for the node's own agent that calls those skills. The skills may have a state that is closed to
+   * other agents.
+   */
   readonly isDelegate?: boolean;
   /** Set for the node's own agents that run stored work. A pass that would end before their work is extended. */
   readonly isRunner?: boolean;
-  /** The token has a budget of its own, so it pays for all that it does, whichever pass it shows. */
+  /** The token has a budget of its own, so it pays for all of its calls, whichever pass it shows. */
   readonly hasBudget?: boolean;
   /** Who may use the agents that connect with this token. */
   readonly part?: PartRule;

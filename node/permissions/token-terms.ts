@@ -28,7 +28,10 @@ export const tokenTermsShape = {
 };
 export type TokenTerms = z.infer<z.ZodObject<typeof tokenTermsShape>>;
 
-/** All that a token for skills may do. The node makes each call, after it has checked the skill's name. */
+/**
+ * The only operations that a token for skills allows. The node makes each call, after it has checked the skill's
+ * name.
+ */
 export const skillOperations: ReadonlySet<string> = new Set<Operation>([
   'GET /skills',
   'GET /skills/:name',

@@ -15,7 +15,7 @@ export type Grant = z.infer<typeof grantForm>;
 export const demandForm = z.object({ tokens: amount, cost: amount, promptTokens: amount });
 export type CallDemand = z.infer<typeof demandForm>;
 
-/** What a budget has left in the kinds that it limits, beside the grants that running calls hold. */
+/** The remainder of a budget in the kinds that it limits, beside the grants that running calls hold. */
 export interface Room {
   readonly free: Spending;
   /** A running call may give some of its grant back. */
@@ -31,7 +31,7 @@ const kinds = ['tokens', 'cost'] as const;
 /** Costs are sums of floats. */
 const rounding = 1e-9;
 
-/** A call that does not fit waits for the running ones. Then it gets what is left, and runs alone. */
+/** A call that does not fit waits for the running calls. It then gets the rest of the budget, and runs alone. */
 export function decideGrant(wanted: Grant, { free, isHeld }: Room): Grant | 'held' | 'used-up' {
   const leftOf = (kind: keyof Grant) => (free[kind] ?? Infinity) + rounding;
   if (kinds.every((kind) => (wanted[kind] ?? 0) <= leftOf(kind))) return narrowGrant(wanted, {});

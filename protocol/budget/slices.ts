@@ -17,7 +17,10 @@ export const sliceRequestForm = z.object({
   used: spendingForm.optional(),
   /** With what running calls may still use. The holder keeps this much in any case. */
   uses: spendingForm.optional(),
-  /** The holder gets all of it or nothing, unless no other holder can give anything back. Then it gets what is left. */
+  /**
+   * The holder gets this whole amount or nothing, unless no other holder can give anything back. In that case the
+   * holder gets the remainder.
+   */
   needs: spendingForm.optional(),
   /** The share of the remaining budget that it wants on top. */
   spare: z.number().min(0).max(1).optional(),
@@ -33,7 +36,10 @@ export interface HolderState {
 export interface Slice extends HolderState {
   /** The most that the holder's total may reach. */
   readonly ceiling: Spending;
-  /** `held`: others hold what it needs. `last`: the budget does not have that much, and the slice is all that is left. */
+  /**
+   * `held`: other holders have the amount that this holder needs. `last`: the budget does not have that much, and
+   * the slice is all that is left.
+   */
   readonly state: 'open' | 'held' | 'last';
   /** What all holders together have spent. */
   readonly spent: Spending;

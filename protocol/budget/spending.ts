@@ -27,7 +27,7 @@ export function findExcess(a: Spending, b: Spending): Spending {
   return Object.fromEntries(above.filter(([, amount]) => amount > 0));
 }
 
-/** What is left of `limit`, in the kinds that it names. */
+/** The remainder of `limit` after `spent`, for the kinds of spending that `limit` names. */
 export function findRemainder(limit: Spending, spent: Spending): Spending {
   const named = kinds.filter((kind) => limit[kind] !== undefined);
   return Object.fromEntries(named.map((kind) => [kind, Math.max(0, limit[kind]! - (spent[kind] ?? 0))]));

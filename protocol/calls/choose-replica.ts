@@ -30,11 +30,14 @@ export function chooseReplica<Replica>(
   const nearestMs = Math.min(...known.map(({ roundTripMs = Infinity }) => roundTripMs));
   const costs = known.map(({ openCount, roundTripMs, isHere, isSuspect, slowdown = 1 }) => {
     const distance = roundTripMs === undefined ? 0 : Math.floor((roundTripMs - nearestMs) / requestMs);
-    return (
-      (openCount + 1) * slowdown +
+    const loadCost = (openCount + 1) * slowdown;
+const remoteCost = (isHere ? 0 : 0.5);
+const suspectCost = (isSuspect ? 1e9 : 0);
+return (
+      loadCost +
       Math.min(distanceMax, distance) +
-      (isHere ? 0 : 0.5) +
-      (isSuspect ? 1e9 : 0)
+      remoteCost +
+      suspectCost
     );
   });
   const order = (a: number, b: number) =>

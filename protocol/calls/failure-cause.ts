@@ -29,7 +29,7 @@ export function markCause<Marked>(error: Marked, cause: FailureCause | undefined
   return error;
 }
 
-/** The cause of an error that a handler has caught or thrown, or that of the failed call behind it. */
+/** The cause of an error that a handler has caught or thrown, or the cause of the failed call behind it. */
 export function causeOf(error: unknown): FailureCause | undefined {
   for (const link of listCauses(error)) {
     // A handler that exhausts a budget which it set itself has no outside cause to report.

@@ -25,7 +25,7 @@ const spentForm = z.object({ calls: amount, tokens: amount, cost: amount });
 const leaseForm = z.object({
   /** The most that the call may use in all, in the kinds that the budget limits. */
   ceiling: spendingForm,
-  /** The largest LLM call so far. It stands in for one whose size nobody can cap. */
+  /** The largest LLM call so far. It stands in for a call whose size nobody can cap. */
   callSize: spendingForm.optional(),
   /** The budget is scarce, so the worker gives back what an LLM call has not used. */
   isTight: z.boolean().optional(),
@@ -65,7 +65,7 @@ export const leaseRequestForm = z.object({
   name,
   /** The number grows with each request of the call. */
   serial: f.count,
-  /** What is gone, and what running LLM calls hold. */
+  /** The amount spent, plus the amount that is reserved for running LLM calls. */
   uses: spendingForm,
   /** The ceiling that the next LLM call needs. */
   needs: spendingForm.optional(),
@@ -73,7 +73,10 @@ export const leaseRequestForm = z.object({
 });
 export type LeaseRequest = z.infer<typeof leaseRequestForm>;
 
-/** `held`: other calls hold what it needs, so it asks again. A ceiling below `needs` is all that is left. */
+/**
+ * `held`: other calls hold the amount that this call needs, so the call asks again. A ceiling below `needs` is the
+ * whole remainder of the budget.
+ */
 export const leaseAnswerForm = z.union([leaseForm, z.enum(['held', 'wait'])]);
 export type LeaseAnswer = z.infer<typeof leaseAnswerForm>;
 

@@ -155,7 +155,10 @@ export function createChannelMachine(init: ChannelMachineInit): ChannelMachine {
     return [...answer, ...stopTimer, { type: 'opened' }, ...flush()];
   }
 
-  /** Sends a message. It is valid by construction, and passes the guard only to record the credit it grants. */
+  /**
+   * Sends a message. The message is valid by construction, and passes the guard only to record the credit it
+   * grants.
+   */
   function sendMessage(said: ChannelMessage): readonly ChannelEffect[] {
     checkPair(ours, theirs, said);
     return [{ type: 'say', said }];

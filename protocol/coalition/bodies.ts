@@ -39,7 +39,7 @@ export const coalitionBodies = {
     ...coalition,
     goal: f.text,
     items: z.array(itemSchema).min(1).max(itemsMax),
-    /** The roster's version. It increases with every change, and only the requester changes it. */
+    /** The roster's version. The version increases with every change, and only the requester changes it. */
     version: f.count.min(1),
     members: z.array(memberSchema).max(coalitionSizeMax),
     /** Zero while the team is forming. */

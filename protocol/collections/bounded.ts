@@ -36,7 +36,7 @@ interface Ordered<Key> {
   delete(key: Key): unknown;
 }
 
-/** Shrinks a plain map or set to `sizeMax` entries, such as one that is part of a stored or copied state. */
+/** Shrinks a plain map or set to `sizeMax` entries, such as a collection that is part of a stored or copied state. */
 export function evictOldest<Key>(collection: Ordered<Key>, sizeMax: number): void {
   while (collection.size > sizeMax) collection.delete(oldestKey(collection));
 }

@@ -47,7 +47,7 @@ export const contractBodies = {
     skills,
     criteria: z.strictObject({
       rule: z.enum(['cost', 'time', 'quality', 'weighted']),
-      /** The weights for the rule `weighted`. They need not sum to one. */
+      /** The weights for the rule `weighted`. The weights need not add up to 1. */
       weights: z.strictObject({ cost: f.share, time: f.share, quality: f.share }).optional(),
     }),
     ceiling: ceilingSchema,
@@ -58,7 +58,7 @@ export const contractBodies = {
     bidsMax: z.int().min(1).max(bidsPerCallMax),
     /** The bidding deadline, by the requester's clock. */
     deadlineAt: f.unixMs,
-    /** For sealed bids: the deadline for revealing them. */
+    /** For sealed bids: the deadline for revealing the bids. */
     openUntil: f.unixMs.optional(),
     /** A winner that sends nothing for this long loses the award. */
     leaseMs: f.durationMs.min(1),

@@ -1,7 +1,7 @@
 /** How an approval request ended, as nodes store it and as the web UI and the command line name it. */
 import type { Approval } from './records.ts';
 
-/** Who has answered, as the keepers or the requester's node have verified it. */
+/** The identity behind an answer, as verified by the keepers or by the requester's node. */
 export interface Approver {
   /** The DID of the machine, and its name. */
   readonly node: string;

@@ -11,7 +11,7 @@ export interface CertifiedVoter {
   readonly weight: number;
   /** Empty for an abstention, and `undefined` without a counted ballot. */
   readonly choice: readonly string[] | undefined;
-  /** Whether the key that signs for this voter is its own, or one that it has authorized. */
+  /** Whether the key that signs for this voter is the voter's own key, or a key that the voter has authorized. */
   readonly isProven: boolean;
 }
 

@@ -12,8 +12,8 @@ import { isTallySettled } from './settled.ts';
 import { type Choice, type Electorate, tally } from './tally.ts';
 
 /**
- * The voters that a settled vote waits for: `all` that have joined, those on `live` machines, the `timely` ones among
- * these, or `none`.
+ * The voters that a settled vote waits for: `all` that have joined, the voters on `live` machines, the `timely`
+ * voters among these, or `none`.
  */
 export const patiences = ['all', 'live', 'timely', 'none'] as const;
 export type Patience = (typeof patiences)[number];
@@ -22,14 +22,14 @@ export interface MissingVoter {
   readonly did: string;
   /** False if it has not joined, or if its machine has been silent since the vote opened. */
   readonly isReached: boolean;
-  /** The state of its machine. One that is `down` is lost, or is suspect and has no connection. */
+  /** The state of the voter's machine. A machine that is `down` is lost, or is suspect and has no connection. */
   readonly state: 'alive' | 'suspect' | 'down';
   readonly travelMs: number;
 }
 
 export interface OpenVote {
   readonly electorate: Electorate;
-  /** Without those of voters who signed two. */
+  /** The ballots, except from voters who signed two. */
   readonly ballots: readonly Choice[];
   readonly missing: readonly MissingVoter[];
   readonly machineOf: (voter: string) => string | undefined;

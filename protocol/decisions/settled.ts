@@ -19,7 +19,7 @@ export function isTallySettled(
     JSON.stringify(tally(electorate, [...ballots, ...allChoose([option])])) === JSON.stringify(now);
   if (!electorate.options.every(holdsAgainst)) return false;
 
-  // Voters that split can do more than those that agree: they can cause a tie, or a cycle of preferences.
+  // Voters that split can do more than voters that agree: they can cause a tie, or a cycle of preferences.
   const { method } = electorate.rule;
   const isMissed = now.type === 'undecided' && now.reason === 'missed';
   const mayTie = isMissed && (method === 'majority' || method === 'weighted');

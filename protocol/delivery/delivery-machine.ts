@@ -467,7 +467,7 @@ const defaultWindow: DeliveryWindow = { inFlightMax: 1_024, inFlightCharsMax: 10
 const tickMs = 250;
 /** Recheck interval for a message that the receiver's node has stored. The receiver may be offline for hours. */
 const storedRecheckMs = 30_000;
-/** Maximum number of additional source nodes tracked per message. Others get their receipt when they retry. */
+/** Maximum number of additional source nodes tracked per message. Further nodes get their receipt when they retry. */
 const alsoFromMax = 4;
 
 function keyOf(mail: Pick<Mail, 'id' | 'receiver'>): string {

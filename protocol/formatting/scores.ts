@@ -46,7 +46,9 @@ export function describeDifference({ difference }: Scores): string {
   if (low === 0 && high === 0) return 'the same score in every case';
 
   const verdict = mean > 0 ? 'better' : 'worse';
-  return `${mean > 0 ? '+' : ''}${percent(mean)} points ${span(difference)}, ${isClear ? verdict : 'may be chance'}`;
+  const plusSign = mean > 0 ? '+' : '';
+const conclusion = isClear ? verdict : 'may be chance';
+return `${plusSign}${percent(mean)} points ${span(difference)}, ${conclusion}`;
 }
 
 /** A case has a score between 0 and 1 if its samples differ, or if a judge says so. */

@@ -28,7 +28,7 @@ export const grantSchema = z.object({
   sig: signature,
 });
 
-/** Without `instance`, it only spreads the grant. */
+/** A proof without `instance` only spreads the grant. */
 export const instanceProofSchema = z.object({
   grant: grantSchema,
   instance: z.object({ name: f.name, issuer: f.did, sig: signature }).optional(),

@@ -16,7 +16,7 @@ export const tokenSchema = z.strictObject({
   name: f.name,
   /** SHA-256 of the token's text. */
   hash: f.sha256,
-  /** Permission names. A node ignores those that it does not know. */
+  /** Permission names. A node ignores the names that it does not know. */
   may: z.array(f.name).max(16),
   at: f.unixMs,
   expiresAt: f.unixMs,

@@ -22,7 +22,10 @@ export interface BiddingInit {
   readonly only?: readonly Did[] | undefined;
   /** Every agent that could offer, if the requester knows them all. The window closes once all have replied. */
   readonly expected?: readonly Did[] | undefined;
-  /** The longest travel time to these agents, or without them to an unknown one, in ms. It extends the window. */
+  /**
+   * The longest travel time in ms to these agents or, if none are given, to an unknown agent. The time extends the
+   * bidding window.
+   */
   readonly travel?: ((agents?: readonly Did[]) => number) | undefined;
   /** The requester has a lead of its own, so it waits for a first offer only until the expected agents have replied. */
   readonly hasOwnLead?: boolean | undefined;

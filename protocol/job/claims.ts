@@ -141,7 +141,7 @@ export function createClaims({ self, witnesses, isOpen = () => true }: ClaimInit
     for (const about of input.about) {
       const thing = itemOf(about);
       const known = thing.heard.get(input.claim);
-      // Only a claim's author can release it.
+      // Only a claim's author can release the claim.
       if (known !== undefined && known.agent !== input.agent) continue;
       remember(`${input.claim} ${about}`);
       effects.push(...drop(about, thing, input));

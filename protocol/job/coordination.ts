@@ -80,7 +80,7 @@ export function planCoordination(facts: CoordinationFacts): CoordinationPlan {
   return { lease: undefined, isHolder: false, nextLookAtMs: Math.max(dueMs, nowMs + 1) };
 }
 
-/** With LLM members the best bidder takes the lease at once, and keeps it until it dies or gives up. */
+/** With LLM members the best bidder takes the lease at once, and keeps the lease until this bidder dies or gives up. */
 function planLead({ view, self, members, nowMs }: CoordinationFacts): CoordinationPlan {
   const holder = holderOf(view, coordinate, nowMs);
   const place = listLeads(view)
@@ -93,10 +93,7 @@ function planLead({ view, self, members, nowMs }: CoordinationFacts): Coordinati
     .filter((intention) => intention.about.includes(coordinate))
     .map((intention) => intention.untilMs);
   const vacantAtMs = ends.at(-1) ?? (place === 0 ? nowMs : view.lastEntryAt);
-  const dueMs =
-    holder === self
-      ? leaseEndMs(view, self, nowMs) - 0.7 * leadLeaseMs
-      : (holder === undefined ? vacantAtMs : leaseEndMs(view, holder, nowMs)) + place * leadPlaceMs;
+  const vacancyMs = holder === undefined ? vacantAtMs : leaseEndMs(view, holder, nowMs); const dueMs = holder === self ? vacancyMs - 0.7 * leadLeaseMs : vacancyMs + place * leadPlaceMs;
   if (nowMs >= dueMs) return { lease: 'take', isHolder: true, nextLookAtMs: nowMs + renewedMs };
   return { lease: undefined, isHolder: holder === self, nextLookAtMs: dueMs };
 }

@@ -50,7 +50,7 @@ export interface Unmet {
   readonly id: string;
   readonly text: string;
   readonly why: 'missing' | 'not-reviewed';
-  /** The reason given by those who abandoned it or asked for a change. */
+  /** The reason given by the members who abandoned the work or asked for a change. */
   readonly reason?: string;
 }
 

@@ -60,7 +60,7 @@ export interface Confirmation {
 export interface TeamFacts {
   /** The witnesses of claims, fixed by the first goal entry. */
   readonly witnesses: readonly Did[];
-  /** For each requirement id, the agents that offered to meet it. */
+  /** For each requirement id, the agents that offered to meet the requirement. */
   readonly providers: ReadonlyMap<string, readonly Did[]>;
   /** If true, a contribution counts as reviewed only after a member has judged its content, not just its form. */
   readonly isReviewRequired: boolean;

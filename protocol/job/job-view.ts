@@ -40,7 +40,7 @@ export interface Contribution {
   readonly attachments: readonly FileReference[];
   /** The contribution that took its place. */
   readonly supersededBy: string | undefined;
-  /** Other members that accepted it, excluding those with an open `must` concern about it. */
+  /** Other members that accepted the contribution, excluding members with an open `must` concern about it. */
   readonly acceptedBy: readonly Did[];
   /** The reviewers that judged its content, not only its form. */
   readonly judgedBy: readonly Did[];

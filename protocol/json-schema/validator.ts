@@ -24,7 +24,7 @@ type Check = (value: unknown) => Problem | undefined;
 interface ValidatorInit {
   /** The schema's owner, as the start of a sentence. */
   readonly what?: string;
-  /** Without it, `pattern` is ignored and `patternProperties` is refused. */
+  /** Without this function, `pattern` is ignored and `patternProperties` is refused. */
   readonly compilePattern?: (source: string) => Pattern;
 }
 

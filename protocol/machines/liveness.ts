@@ -15,7 +15,7 @@ export interface LivenessEvent {
   readonly kind: 'liveness';
   readonly agent: Did;
   readonly verdict: LivenessVerdict;
-  /** As in the list of agents. A suspicion does not change it. */
+  /** Whether the list of agents shows the agent as online. A suspicion does not change this value. */
   readonly isOnline: boolean;
   /** For how long a machine that is not alive has been silent. */
   readonly silentMs: number;

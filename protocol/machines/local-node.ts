@@ -97,7 +97,7 @@ export function originOf(address: string): string | undefined {
   return url.origin.replace('//localhost', '//127.0.0.1');
 }
 
-/** Call it only in Node.js. */
+/** Identifies this machine. The function works only in Node.js. */
 export function readMachine(): Machine {
   const fs = process.getBuiltinModule('node:fs');
   const name = process.getBuiltinModule('node:os').hostname().split('.')[0]!;

@@ -55,7 +55,7 @@ export interface MachinesExplain {
   readonly gap?: string | undefined;
   /** The machines that are not listed because they have a copied key. `gap` names them. */
   readonly copyCount?: number | undefined;
-  /** They are the only reason for `gap`, so a search finds nothing more. */
+  /** The missing copies are the only reason for `gap`, so a search finds nothing more. */
   readonly lacksOnlyCopies?: boolean | undefined;
   /** The `filter.after` of the next page. */
   readonly next?: string | undefined;
@@ -86,7 +86,7 @@ export function nameMachines(chosen: ReadonlyMap<string, string | undefined>): M
     const areEndsDistinct = new Set(same.map(({ node }) => node.slice(-idChars))).size === same.length;
     for (const { node, name } of same) {
       const id = areEndsDistinct ? node.slice(-idChars) : node;
-      names.set(node, name !== undefined && same.length === 1 ? name : `${name ?? 'node'}/${id}`);
+      const hasUniqueName = name !== undefined && same.length === 1; names.set(node, hasUniqueName ? name : `${name ?? 'node'}/${id}`);
     }
   }
   return names;

@@ -36,7 +36,7 @@ export interface TokenCounts {
   readonly cacheWrite?: number;
   readonly cacheWriteLong?: number;
   readonly reasoning?: number;
-  /** The one that the reply states, unless it is the usual one. */
+  /** The service tier that the reply states, unless it is the usual tier. */
   readonly serviceTier?: string | undefined;
 }
 

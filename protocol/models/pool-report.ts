@@ -18,7 +18,7 @@ const sumsSchema = z.object({
   calls: amount,
   inputTokens: amount,
   outputTokens: amount,
-  /** The prompt tokens that a server has looked up in its cache, and those that it has found. */
+  /** The prompt tokens that a server has looked up in its cache, and how many of them it has found. */
   cacheQueries: amount,
   cacheHits: amount,
   /** The calls that a budget, a rate limit or the server has refused, or that the server has broken off. */
@@ -61,7 +61,7 @@ export type PoolServer = z.infer<typeof serverSchema> & { readonly machine: stri
 export interface Pool {
   readonly models: readonly string[];
   readonly servers: readonly PoolServer[];
-  /** One for each step of the period, the oldest first. The last one is not over. */
+  /** The sums for each step of the period, the oldest first. The last step is not over. */
   readonly steps: readonly PoolSums[];
 }
 

@@ -127,7 +127,7 @@ export const providerRows: readonly ProviderRow[] = [
   { provider: 'Ollama', source: 'https://docs.ollama.com/api/errors' },
 ];
 
-/** No call waits for a longer pause, such as that of a daily limit. */
+/** No call waits for a longer pause, such as the pause after a daily limit. */
 export const pauseMsMax = 300_000;
 const reasonCharsMax = 300;
 

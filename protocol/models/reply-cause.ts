@@ -6,7 +6,7 @@ import { modelHeaders, overGrantStatus } from './shared-models.ts';
 
 type ReadHeader = (name: string) => string | null | undefined;
 
-/** With these, a provider refuses one request, and would refuse it again. */
+/** With these statuses, a provider refuses one request, and would refuse it again. */
 const requestStatuses = [400, 413, 422];
 /** A gateway finds no server, or the provider is overloaded. 498 is Groq's, and 529 Anthropic's. */
 const outageStatuses = [498, 502, 503, 529];

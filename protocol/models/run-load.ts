@@ -4,9 +4,7 @@ import * as z from 'zod';
 const count = z.number().min(0);
 
 export const runLoadSchema = z.object({
-  /**
-   * The run's calls that have a slot now, and those that wait for one. A call may wait at several servers.
-   */
+  /** The run's calls that have a slot now, and the calls that wait for a slot. A call may wait at several servers. */
   running: count,
   waiting: count,
   /** The run's calls that a provider's rate has held up so far. */

@@ -36,7 +36,7 @@ const usageSchema = z.object({
   day: label,
   /** The payer: a person, `token:NAME`, or the machine of work that has neither. */
   caller: label,
-  /** Empty for a call that no agent has made, and for those before 0.13.0. */
+  /** Empty for a call that no agent has made, and for calls from before 0.13.0. */
   agent: label,
   model: label,
   run: label,
@@ -46,7 +46,7 @@ const usageSchema = z.object({
   inputTokens: z.number(),
   outputTokens: z.number(),
   cost: z.number(),
-  /** With exactly `by=server,person`: those that apply to the payer now. */
+  /** With exactly `by=server,person`: the budgets that apply to the payer now. */
   budgets: budgets.optional(),
 });
 export type ModelUsage = z.infer<typeof usageSchema>;
@@ -84,7 +84,7 @@ export const nodeUsageSchema = z.object({
   /** The servers that are shared now, with the asker's budgets. The operator gets those of a person who has used nothing. */
   servers: z.array(z.object({ server: z.string(), machine: z.string(), budgets })),
   isCut: z.boolean(),
-  /** Whether the rows cover all payers. If not, they are only those that the asker has paid for. */
+  /** Whether the rows cover all payers. If not, the rows cover only the calls that the asker has paid for. */
   isEverybody: z.boolean(),
 });
 export type NodeUsage = z.infer<typeof nodeUsageSchema>;

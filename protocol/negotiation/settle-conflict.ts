@@ -114,7 +114,8 @@ export function weighOpinions(opinions: readonly ConflictOpinion[]): Ranked {
   const logs = options.map((option) =>
     opinions.reduce((sum, opinion) => {
       const reliability = reliabilityOf(opinion, wrongCount);
-      return sum + Math.log(opinion.option === option ? reliability : (1 - reliability) / wrongCount);
+      const likelihood = opinion.option === option ? reliability : (1 - reliability) / wrongCount;
+return sum + Math.log(likelihood);
     }, 0),
   );
   return normalise(options, logs).filter((entry) => entry.option !== unnamed);

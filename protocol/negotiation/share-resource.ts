@@ -29,7 +29,7 @@ export function shareResource(bids: readonly UtilityBid[], units: number): reado
   const price = ranked[units]?.utility ?? 0;
   return ranked.map(({ agent }, rank) => {
     const others = ranked.filter((bid) => bid.agent !== agent);
-    // What the others would pay among themselves: `units` times the first price that loses.
+    // The sum that the other bidders would pay among themselves: `units` times the first price that loses.
     const revenueWithout = Math.min(units, others.length) * (others[units]?.utility ?? 0);
     const wins = rank < units;
     return { agent, wins, pays: wins ? price : 0, rebate: Math.floor(revenueWithout / ranked.length) };

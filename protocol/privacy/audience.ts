@@ -75,12 +75,14 @@ export function coversRule(outer: AudienceRule, inner: AudienceRule): boolean {
 }
 
 export function isSamePerson(a: Pick<Identity, 'signer' | 'person'>, b: Identity): boolean {
-  return (
-    (a.signer !== undefined && a.signer === b.signer) || (a.person !== undefined && a.person === b.person)
+  const hasSameSigner = (a.signer !== undefined && a.signer === b.signer);
+const hasSameName = (a.person !== undefined && a.person === b.person);
+return (
+    hasSameSigner || hasSameName
   );
 }
 
-/** An agent without a credential does not label what it derives, so it is on no list. */
+/** An agent without a credential does not label the data that it derives, so such an agent is on no list. */
 function isListed(list: readonly string[], { agent, signer, person, groups }: Identity): boolean {
   return (
     signer !== undefined &&
@@ -88,7 +90,10 @@ function isListed(list: readonly string[], { agent, signer, person, groups }: Id
   );
 }
 
-/** Among the guarantees of a share with `admitsTeam`, so that its own machine misses it while it is offline. */
+/**
+ * Among the guarantees of a share with `admitsTeam`, so that its own machine reports the share as missing while it
+ * is offline.
+ */
 export const teamGuarantee = 'amp/team';
 
 /** On the record of a skill or of tools that have an audience. */

@@ -91,7 +91,8 @@ export function decide(who: Identity, action: AccessAction, resource: Resource):
 function decideServer(action: AccessAction, { kind, name }: Resource): Decision {
   if (action === 'use' && (kind === 'directory' || kind === 'question')) return allow('open');
 
-  const isSource = kind === 'folder' || (kind === 'skill' && (name === searchSkill || isSourceSkill(name)));
+  const isSearchOrSourceSkill = (kind === 'skill' && (name === searchSkill || isSourceSkill(name)));
+const isSource = kind === 'folder' || isSearchOrSourceSkill;
   return action === 'serve' && isSource ? allow('owner') : deny('serve-only');
 }
 
@@ -114,9 +115,7 @@ function decideReceiver(who: Identity, question: Resource): Decision {
 }
 
 function isNamedForGuest({ limits }: Identity, { kind, did = '' }: Resource): boolean {
-  return (
-    (kind === 'folder' && limits!.folders.includes(did)) || (kind === 'agent' && limits!.agents.includes(did))
-  );
+  if (kind === 'folder') return limits!.folders.includes(did); return kind === 'agent' && limits!.agents.includes(did);
 }
 
 function isOwner(who: Identity, { owner }: Resource): boolean {

@@ -52,7 +52,7 @@ export const delegationSchema = grantSchema.extend({
   record: z.literal('delegation'),
   requester: credentialSchema,
   attachment: attachmentSchema,
-  /** For a guest's job: the only folders that it may use. */
+  /** For a guest's job: the only folders that the job may use. */
   folders: z.array(f.did).max(32).optional(),
   at: f.unixMs,
   sig: signatureField,

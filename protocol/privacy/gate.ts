@@ -40,7 +40,10 @@ export class Gate {
     this.#store = store;
   }
 
-  /** Decides on `count` requests, and charges them if they are allowed. With 0, it tells whether one more would be. */
+  /**
+   * Decides on `count` requests, and charges them if they are allowed. With a `count` of 0, it tells whether one
+   * more request would be allowed.
+   */
   pass(who: Identity, resource: Resource, atMs: number, count = 1): Decision {
     const decision = decide(who, 'use', resource);
     if (!decision.isAllowed || resource.daily === undefined) return decision;

@@ -9,7 +9,7 @@ export type Label = readonly PrivateOwner[];
 const name = z.string().max(200);
 const names = z.array(name).max(1_000).readonly().optional();
 
-/** What a private source tells its readers, so that they can apply its rule. */
+/** The access rule that a private source sends to its readers, so that they can apply it. */
 export const sourceRuleSchema = z.object({
   audience: names,
   readers: names,

@@ -83,7 +83,7 @@ function leaseForNode(
   return accept({ items: [slice] });
 }
 
-/** Only the attempt that has the task may lease for it. */
+/** Only the attempt that holds the task may lease budget for that task. */
 export function leaseForTask(
   book: QueueStateMachine,
   { agent }: QueueCall,

@@ -13,7 +13,7 @@ import type { TaskRecord, TaskShown } from './task-record.ts';
 /** The maximum number of ended tasks examined for one reply. */
 const lookedAtMax = 500;
 
-/** Applies the request to a task and returns the task. One that the caller may not see is reported as not found. */
+/** Applies the request to a task and returns the task. A task that the caller may not see is reported as not found. */
 export function answerAboutTask(
   book: QueueStateMachine,
   call: QueueCall,

@@ -27,7 +27,7 @@ export const queueLimits = {
   openMax: 500_000,
   /** Further tasks that wait on disk in one partition. A node needs minutes to take over that many. */
   backlogMax: 10_000_000,
-  /** Partitions of one queue, and of all queues. Each is a stream in NATS. */
+  /** The most partitions of one queue, and of all queues. Each partition is a stream in NATS. */
   partitionsMax: 128,
   partitionsOfMeshMax: 512,
   /** The maximum number of open tasks of one guest in one queue. */
@@ -54,7 +54,10 @@ export const queueLimits = {
   undoMs: 3_600_000,
   /** How long a call that has failed, waited or taken steps is kept, unless its queue sets `keepMs`. Other runs last as long. */
   historyMs: 7 * 86_400_000,
-  /** The size of those histories in one state queue. Beyond it the oldest go, and successes before failures. */
+  /**
+   * The size of all histories in one state queue. Beyond this size the oldest are deleted, and successes before
+   * failures.
+   */
   historyBytesMax: 256 * 2 ** 20,
   /** A user's answer to a stored question, as JSON. With its escapes, it fits a request. */
   answerLengthMax: 16_000,
@@ -79,7 +82,10 @@ export const jobsQueue = '@jobs';
 export const flowsQueue = '@flows';
 /** The stage of the batches in `@flows`. Only a runner that asks for it gets one. */
 export const batchStage = 'batch';
-/** The stage of a run whose shards are batches. Its owner leases it, because the inputs are on the owner's machine. */
+/**
+ * The stage of a run whose shards are batches. The run's owner leases the task, because the inputs are on the
+ * owner's machine.
+ */
 export const feedStage = 'feed';
 export const isBatch = (task: { readonly queue: string; readonly stage?: string | undefined }) =>
   task.queue === flowsQueue && (task.stage === batchStage || task.stage === feedStage);
@@ -180,7 +186,7 @@ export const queueRequests = {
     delayMs,
     /** The chain of events that has caused the task. */
     chain: z.string().regex(chainForm).optional(),
-    /** For an operator: the task that this one continues. It gets that task's owner and payer. */
+    /** For an operator: the task that this one continues. The new task gets that task's owner and payer. */
     continues: word.optional(),
     ...callTerms,
     ...terms,
@@ -201,7 +207,7 @@ export const queueRequests = {
   renew: batch({ ...fenced, progress: f.json.optional() }),
   /** `step` counts the checkpoints of one attempt, from 1. */
   checkpoint: batch({ ...fenced, step: f.count.min(1), label, ...payload }),
-  /** With `claim`, the reply also leases up to that many ready tasks. They follow the answers to the reports. */
+  /** With `claim`, the reply also leases up to that many ready tasks. The tasks follow the answers to the reports. */
   finish: batch({ ...fenced, isDegraded: z.boolean().optional(), ...payload, keyState }).extend({
     claim: z.int().min(1).max(queueLimits.batchMax).optional(),
   }),
@@ -222,7 +228,10 @@ export const queueRequests = {
   cancel: z.strictObject({ id: word }),
   /** Cancels one page of open tasks, or deletes one page of ended ones. Only the caller's own, unless it is an operator. */
   clear: z.strictObject({ state: z.enum(taskStates), after: f.line.optional() }),
-  /** Deletes those that are done, or are batches that have ended, if the caller may clear them. The answer lists the ids that remain. */
+  /**
+   * Deletes the tasks that are done, or are batches that have ended, if the caller may clear them. The answer lists
+   * the ids that remain.
+   */
   remove: z.strictObject({ ids: z.array(word).min(1).max(queueLimits.batchMax) }),
   /** Removes the schedules and settings of a queue that has no tasks. */
   delete: z.strictObject({}),
@@ -305,7 +314,7 @@ export const queueRequests = {
   history: z.strictObject({
     id: word.optional(),
     after: word.optional(),
-    /** For a batch: at most so many records, only those in these states, and without their outputs. */
+    /** For a batch: `count` limits the records, `states` selects them by state, and `isBrief` omits their outputs. */
     count: f.count.min(1).optional(),
     states: z.array(word).max(8).optional(),
     isBrief: z.boolean().optional(),

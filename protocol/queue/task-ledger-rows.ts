@@ -32,7 +32,7 @@ export function saveLedger(rows: PayloadRows, task: TaskRecord, part: LedgerPart
   else rows.removePayload(idOfLedgers(task), part);
 }
 
-/** Call it when the task is removed. */
+/** Takes a task out of its ledgers. Call this when the task is removed. */
 export function leaveLedgers(rows: PayloadRows, task: TaskRecord): void {
   if (!task.ledgerCount) return;
 

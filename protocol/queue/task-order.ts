@@ -38,7 +38,7 @@ interface Lane {
 /** No selector of machines begins with a line break. */
 const winnerMark = '\nwinner ';
 
-/** Names the workers that may take a task: its winner, or else those on the machines that it selects. */
+/** Names the workers that may take a task: its winner, or else the workers on the machines that it selects. */
 export const selectorOf = ({ on, winner }: TaskRecord) => (winner === undefined ? on : winnerMark + winner);
 export const readWinner = (selector: string) =>
   selector.startsWith(winnerMark) ? selector.slice(winnerMark.length) : undefined;
@@ -110,7 +110,7 @@ export class TaskLine {
 
   /** Makes an admitted task available to workers from its `dueAt` on. */
   offer(task: TaskRecord): void {
-    // A call on probation is claimed by its id, and one that waits without a time is offered when it is woken.
+    // A call on probation is claimed by its id, and a call that waits without a time is offered when it is woken.
     if (task.state !== 'waiting' || task.probationMs !== undefined || task.dueAt === indefiniteAt) return;
     if (task.isReserved !== true) this.#reservations.release(task);
     this.#delayed.push(task.dueAt, task);
@@ -201,15 +201,7 @@ export class TaskLine {
   }
 
   #mayStart(task: TaskRecord, stage: string | undefined, atMs: number): boolean {
-    return (
-      this.open.get(task.id) === task &&
-      task.state === 'waiting' &&
-      task.stage === stage &&
-      task.dueAt <= atMs &&
-      task.blockedBy === undefined &&
-      task.question === undefined &&
-      (!holdsKey(task) || this.#keys.get(task.key)!.admitted.has(task))
-    );
+    const isWaitingHere = this.open.get(task.id) === task && task.state === 'waiting' && task.stage === stage; const isReady = task.dueAt <= atMs && task.blockedBy === undefined && task.question === undefined; if (!isWaitingHere || !isReady) return false; return !holdsKey(task) || this.#keys.get(task.key)!.admitted.has(task);
   }
 
   #popReady(stage: string | undefined, worker: WorkerFilter): TaskRecord | undefined {

@@ -67,7 +67,7 @@ export class WaitingCalls {
     else this.#results.set(keyOf(call), { call, ids: new Set(ids), untilMs: atMs + waitMs });
   }
 
-  /** Answer those for whom there is something, or whose time is up. */
+  /** Answers the waiting calls that have a result now, or whose time is up. */
   serve(atMs: number): void {
     const { workers } = this.#book;
     const byAvoidance = Map.groupBy(this.#claims.values(), ({ call }) => workers.isAvoided(call.agent, atMs));

@@ -28,8 +28,8 @@ export const keepersMax = 5;
 const shrunkMin = 3;
 
 /**
- * Returns the next membership change. It aims for one, three or five keepers, since an even size adds no fault
- * tolerance.
+ * Returns the next membership change. The plan aims for one, three or five keepers, since an even size adds no
+ * fault tolerance.
  */
 export function planKeepers(facts: KeeperFacts): { add?: NodeId; remove?: NodeId } {
   const { keepers, silent, gone, removed, retiring, leaving, spare } = facts;

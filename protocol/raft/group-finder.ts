@@ -56,7 +56,10 @@ export class GroupFinder {
   readonly #init: GroupFinderInit;
   readonly #effects: KeeperEffects;
   readonly #heard = new BoundedMap<NodeId, HeardNode>(knownMax);
-  /** What each node last announced. It outlasts the connection, because a node that has shut down stays away. */
+  /**
+   * The intent that each node last announced. The intent outlasts the connection, because a node that has shut down
+   * stays away.
+   */
   readonly #intents = new Map<NodeId, Intent>();
   /** Neighbours of neighbours that have not been queried yet. */
   readonly #named = new Set<NodeId>();

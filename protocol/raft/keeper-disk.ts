@@ -31,7 +31,7 @@ export function isControlKey(key: string): boolean {
   return Object.hasOwn(controlKeys, key);
 }
 
-/** Read access to the store. It shows the writes of earlier turns, but not those of the current one. */
+/** Read access to the store. It shows the writes of earlier turns, but not the writes of the current turn. */
 export type StoreReader = Pick<Store, 'get' | 'scan'>;
 
 /** Returns the write that marks a store as restored from a backup. `id` must differ for each restore. */

@@ -15,7 +15,7 @@ export class Keeper implements LogMember {
   #committed: number;
   #silentTicks = 0;
   #election: { readonly isTrial: boolean; readonly votes: Set<NodeId> } | undefined;
-  /** Ticks to wait for a running election. It grows after each failed one, to suit slow networks. */
+  /** Ticks to wait for a running election. The wait grows after each failed election, to suit slow networks. */
   #waitTicks = 0;
   #electionCount = 0;
   #hasPageThisTurn = false;

@@ -237,8 +237,8 @@ export class Leadership implements LogLeader {
   }
 
   /**
-   * Replicates to the followers, with one batch of packets in flight to each. The fastest majority gets each entry
-   * immediately. The others get it once per tick, or as soon as the commit is overdue.
+   * Replicates to the followers, with one batch of packets in flight to each follower. The fastest majority gets
+   * each entry immediately. The other followers get it once per tick, or as soon as the commit is overdue.
    */
   send(isOverdue = false): void {
     const { lastIndex, keepers } = this.#parts.disk;

@@ -21,7 +21,7 @@ export type TermMessage = RaftMessageOf<
   'elect' | 'vote' | 'append' | 'copy' | 'stored' | 'behind' | 'copied'
 >;
 
-/** One node's part in a replicated log. It appends the entries that it learns of to the node's disk. */
+/** One node's part in a replicated log. The member appends the entries that it learns of to the node's disk. */
 export interface LogMember {
   /** The current leader, if known. Clearing it starts an election early. */
   leader: NodeId | undefined;
@@ -46,7 +46,7 @@ export interface LogLeader {
   readonly released: readonly NodeId[];
   /** Set for a log in a work store, which may have a quota. */
   readonly quota?: StorageQuota;
-  /** Appends an entry and returns its index. It is lost if the term ends before it is committed. */
+  /** Appends an entry and returns its index. The entry is lost if the term ends before it is committed. */
   append(rows: Iterable<ReplicatedRow>): number;
   /** Advances the commit index, if it depends on this node's own copy. */
   countStored?(): void;

@@ -101,7 +101,10 @@ const raftMessageSchema = z.discriminatedUnion('kind', [
   /** A follower asks for the entries after `index`, or for a snapshot if `index` is absent. */
   z.object({ kind: z.literal('behind'), ...followerReply, index: whole.optional() }),
   z.object({ kind: z.literal('copied'), ...followerReply, at: position, to: rowKey }),
-  /** A chunk of rows that a younger group merges into `group`. `groups` lists its own id and those it has absorbed. */
+  /**
+   * A chunk of rows that a younger group merges into `group`. `groups` lists the younger group's id, and the ids of
+   * the groups that it has absorbed.
+   */
   z.object({ kind: z.literal('adopt'), groups: z.array(f.name).max(64), group: f.name, to: rowKey }),
   z.object({ kind: z.literal('adopted'), group: f.name, to: rowKey }),
   /** An operator's order to the leader, which is repeated until `migration` reports an end. */

@@ -26,7 +26,7 @@ export interface SelectionRules {
 }
 
 export interface Selection {
-  /** One for each bid. */
+  /** One score for each bid. */
   readonly scores: readonly number[];
   /** The positions of the bids, the best first. For a vote, only the voters, in the order in which they are asked. */
   readonly order: readonly number[];

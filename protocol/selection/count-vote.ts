@@ -2,7 +2,7 @@
 import * as z from 'zod';
 import { weightMax } from '../decisions/records.ts';
 
-/** Both have an entry for each label, in alphabetical order. */
+/** `bias` and `pairs` each have an entry for each label, in alphabetical order. */
 const labelWeightsSchema = z.object({
   bias: z.array(z.int()).max(32),
   /** `pairs[a][b]` is added to the label b for each voter that chose a. */
@@ -11,7 +11,7 @@ const labelWeightsSchema = z.object({
 export type LabelWeights = z.infer<typeof labelWeightsSchema>;
 
 export const votePlanSchema = z.object({
-  /** One for each voter, in the order in which they are asked. The certificate has the same numbers. */
+  /** One weight for each voter, in the order in which they are asked. The certificate has the same numbers. */
   weights: z.array(z.int().min(1).max(weightMax)).max(32),
   /**
    * The vote stops when the lead exceeds this share of the weight that was not asked. With 1, the rest cannot change the
@@ -42,7 +42,7 @@ export const weightUnit = 100;
 export type Choices = readonly (number | null | undefined)[];
 
 export interface VoteCount {
-  /** The answer with the most weight. Of equal ones, that of the earlier voter. */
+  /** The answer with the most weight. In a tie, the earlier voter's answer wins. */
   readonly winner: number | undefined;
   readonly support: number;
   /** The weight of the second answer. */
@@ -75,16 +75,18 @@ export function countVote(weights: readonly number[], choices: Choices): VoteCou
   return { winner, support, rival, dissent: total - support };
 }
 
-/** The weight of an answer: that of its voters, and what is known about its label. */
+/** The weight of an answer: the sum of its voters' weights, and of the learned weights for its label. */
 export function weighAnswer({ weights, labels }: VotePlan, choices: Choices, answer: number): number {
   let sum = labels?.bias[answer] ?? 0;
   for (let at = 0; at < choices.length; at++) {
-    sum += (choices[at] === answer ? weights[at]! : 0) + (labels?.pairs[choices[at] ?? -1]?.[answer] ?? 0);
+    const voterWeight = (choices[at] === answer ? weights[at]! : 0);
+const pairWeight = (labels?.pairs[choices[at] ?? -1]?.[answer] ?? 0);
+sum += voterWeight + pairWeight;
   }
   return sum;
 }
 
-/** The stated answer with the most weight. Of equal ones, that of the earlier voter. */
+/** The stated answer with the most weight. In a tie, the earlier voter's answer wins. */
 export function findWinner(plan: VotePlan, choices: Choices): number | undefined {
   let winner = undefined as number | undefined;
   let most = -Infinity;

@@ -89,8 +89,9 @@ export function readFinalAnswer(
   }
   if (text === '') return undefined;
   const code = listCodeBlocks(reply).join('').trim();
-  const isCode =
-    code !== '' && !readBareNumber(code) && (endsInBlock || (!number && text.split(' ').length > 4));
+  const isLongWithoutNumber = (!number && text.split(' ').length > 4);
+const isCode =
+    code !== '' && !readBareNumber(code) && (endsInBlock || isLongWithoutNumber);
   if (isCode) {
     return {
       kind: 'open',

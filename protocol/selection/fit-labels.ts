@@ -9,7 +9,7 @@ const pairedLabelsMax = 8;
 const deviations = { bias: 1, pair: 0.6 } as const;
 
 export interface LabelFit {
-  /** One for each voter, in log odds. */
+  /** One weight for each voter, in log odds. */
   readonly weights: readonly number[];
   readonly labels: LabelWeights;
   /** The probability of each label, for each judged question. */

@@ -25,7 +25,10 @@ const casesMax = 600;
 
 const meanOf = (values: readonly number[]) => values.reduce((sum, value) => sum + value, 0) / values.length;
 
-/** Only cases that all members answered count. Returns `undefined` if those are too few, or there is no second member. */
+/**
+ * Only cases that all members answered count. Returns `undefined` if there are too few such cases, or there is no
+ * second member.
+ */
 export function judgeVote(
   members: readonly Pick<Candidate, 'name' | 'price'>[],
   judged: readonly JudgedQuestion[],
@@ -79,7 +82,7 @@ export function judgeVote(
   };
 }
 
-/** One sentence with the figures, and one with the advice. */
+/** Describes the verdict: first the figures, and then the advice. */
 export function describeVerdict({
   caseCount,
   best,

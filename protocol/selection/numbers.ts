@@ -43,12 +43,7 @@ export function isSameNumber(a: StatedNumber, b: StatedNumber): boolean {
   const short = a.decimals <= b.decimals ? a : b;
   const long = a.decimals <= b.decimals ? b : a;
   const unit = 10 ** -short.decimals;
-  return (
-    short.decimals < long.decimals &&
-    short.decimals >= rounding.decimalsMin &&
-    Math.abs(short.value) / unit >= 10 ** (rounding.digitsMin - 1) &&
-    Math.abs(short.value - long.value) <= unit / 2
-  );
+  const isShortened = short.decimals < long.decimals && short.decimals >= rounding.decimalsMin; const hasEnoughDigits = Math.abs(short.value) / unit >= 10 ** (rounding.digitsMin - 1); const isWithinRounding = Math.abs(short.value - long.value) <= unit / 2; return isShortened && hasEnoughDigits && isWithinRounding;
 }
 
 function dropLatex(text: string): string {
@@ -77,6 +72,7 @@ function toNumber(plain: string): StatedNumber {
   const [whole = '', fraction = '', ...more] = plain.split('.');
   if (more.length > 0) return { key: plain, value: Number.NaN, decimals: 0 };
   const decimals = fraction.slice(0, fraction.split('').findLastIndex((digit) => digit !== '0') + 1);
-  const key = `${whole === '' || whole === '-' ? `${whole}0` : whole}${decimals && `.${decimals}`}`;
+  const wholeDigits = whole === '' || whole === '-' ? `${whole}0` : whole;
+const key = `${wholeDigits}${decimals && `.${decimals}`}`;
   return { key: key === '-0' ? '0' : key, value: Number(plain), decimals: fraction.length };
 }

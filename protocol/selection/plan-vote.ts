@@ -156,7 +156,7 @@ function listPriorWeights(candidates: readonly Candidate[], guessed: number): re
   });
 }
 
-/** Raises the weight of an agent that gains more than the others on requests like this one. */
+/** Raises the weight of an agent that gains more than the other candidates on requests like this one. */
 function adjustToSubject(candidates: readonly Candidate[], fitted: readonly number[]): readonly number[] {
   const gains = candidates.map(({ quality }) => logit(quality.mean) - logit(quality.overall));
   const usual = gains.reduce((sum, gain) => sum + gain, 0) / gains.length;

@@ -20,7 +20,7 @@ export const recordNameForm = z
   .string()
   .regex(/^[a-z][\w-]{0,39}$/i, 'expected up to 40 letters, digits, "_" and "-"');
 
-/** What was rated. Each skill, and each `record` of votes, has grades of its own. */
+/** The subject of a rating. Each skill, and each `record` of votes, has grades of its own. */
 export interface RatedTask {
   readonly kind: 'skill' | 'vote';
   readonly name: string;
@@ -37,7 +37,7 @@ export const ratedWorkFields = {
   ratings: z
     .array(
       z.object({
-        /** The id of the part or the vote. A later rating of it replaces this one. */
+        /** The id of the part or the vote. A later rating of the same task replaces this rating. */
         task: f.messageId,
         members: z
           .array(

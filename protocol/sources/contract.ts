@@ -55,9 +55,9 @@ export const recordSchema = z.object({
   at: time.optional(),
   /** A log's lines count once for each template, and their wording is not followed. */
   isLog: z.boolean().optional(),
-  /** For a row whose table declares foreign keys: the shared table to which each of those columns refers. */
+  /** For a row whose table declares foreign keys: the shared table to which each foreign key column refers. */
   foreignKeys: z.record(z.string(), z.string()).optional(),
-  /** For `lookup`: the identifier that it was found for. */
+  /** For `lookup`: the identifier that the record was found for. */
   identifier: z.string().max(200).optional(),
   /** The number of records in its file or table that match as this one does. */
   count: z.int().min(0).optional(),

@@ -1,4 +1,4 @@
-/** What a source has read for one request, and what it has not. Every reply has it. */
+/** What a source has read for one request, and what it has not. Every reply includes this coverage. */
 import * as z from 'zod';
 import { countOf } from '../formatting/count-of.ts';
 import { oneLine } from '../models/fence.ts';

@@ -20,7 +20,7 @@ const errorOrWarning = new RegExp(
   'i',
 );
 
-/** For ranking. It also takes warnings, and the status at the end of a template. */
+/** Recognises failures for ranking. It also accepts warnings, and the status at the end of a template. */
 export const failureMark = {
   test: (text: string) => errorOrWarning.test(text) && (!healthyLevel.test(text) || failedRequest.test(text)),
 };

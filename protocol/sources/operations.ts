@@ -5,7 +5,7 @@ import { coverageSchema, windowShape } from './coverage.ts';
 
 export const queryLimits = {
   sqlCharsMax: 16_000,
-  /** The result of one source, and that of a merge. */
+  /** The most rows in the result of one source, and in the result of a merge. */
   rowsMax: 100_000,
   partBytesMax: 4 * 2 ** 20,
   /** The results of all sources together. */
@@ -85,7 +85,7 @@ export const placeShape = {
   context: count.max(contextLinesMax).optional(),
 };
 
-/** A line may be empty. With `isContext`, it only stands beside the wanted one. */
+/** A line may be empty. With `isContext`, the line is only context for a wanted line. */
 const linesSchema = z.array(
   recordSchema.extend({ text: z.string().max(recordCharsMax), isContext: z.literal(true).exactOptional() }),
 );
@@ -143,7 +143,7 @@ export const operationSchemas = {
       result: rowsSchema.optional(),
       /** What is wrong with the SQL, with the columns that exist. */
       error: z.string().max(8_000).optional(),
-      /** If it lacks a table: those that it has. */
+      /** If the source lacks a requested table: the tables that it has. */
       tables: z.array(name).optional(),
       /** Tables with a common ancestor, such as the commits of two clones, have an `id` in common. */
       identities: z

@@ -123,7 +123,7 @@ export interface OpenRequest extends Pick<SourceRecord, 'file' | 'line' | 'place
 /** A line of an operation's reply as a stream. A reader skips the types that it does not know. */
 export type SourceEvent =
   | { readonly type: 'progress'; readonly doneCount: number; readonly total: number }
-  /** Only suspect machines are missing. It has at most the first rows. */
+  /** Only suspect machines are missing. The result has at most the first rows. */
   | { readonly type: 'provisional'; readonly result: { readonly coverage: MeshCoverage } }
   /** The rows of a query come in batches, before its result. */
   | { readonly type: 'rows'; readonly rows: readonly unknown[] }

@@ -13,7 +13,7 @@ export interface Quarantined {
 export interface Moderated {
   /** The version of the membership record that contains the change. */
   readonly version: number;
-  /** Members' nodes that did not confirm within three seconds. They get the change when they reconnect. */
+  /** Members' nodes that did not confirm within three seconds. These nodes get the change when they reconnect. */
   readonly unheard: readonly string[];
 }
 

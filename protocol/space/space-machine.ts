@@ -401,7 +401,10 @@ const syncFirstMs = 500;
 const syncCapMs = 30_000;
 /** A dissolved space then syncs only when a node connects, so that old jobs cost an idle node nothing: 13 minutes. */
 const closedRoundsMax = 30;
-/** It stops sooner once all holders are in step. These rounds let the others learn that of this node too. */
+/**
+ * The fewest rounds of sync for a closed space, which otherwise stops once all holders are in step. These rounds
+ * let the other holders learn that this node is in step too.
+ */
 const closedRoundsMin = 3;
 const parkedMax = 256;
 

@@ -27,7 +27,7 @@ const utf8Sequence = /[\xc2-\xdf][\x80-\xbf]|[\xe0-\xef][\x80-\xbf]{2}|[\xf0-\xf
 const beyondAscii = new RegExp(`(?:${utf8Sequence.source}){1,64}|[\\x80-\\xff]`, 'g');
 /** The detector's own threshold for a candidate. */
 const confidenceMin = 0.2;
-/** For stray bytes. It includes Latin-1. */
+/** The encoding assumed for stray bytes. It includes Latin-1. */
 const usualEncoding = 'windows-1252';
 
 /**

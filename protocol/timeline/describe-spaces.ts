@@ -64,7 +64,7 @@ export function createSpaceDescriber(): (event: LoggedEvent) => readonly Sentenc
     const causes = [event.references, event.parent].flat().flatMap((id) => authors.get(id) ?? []);
     const others = [...new Set(causes)].filter((name) => name !== who);
     const detail = `${others.length > 0 ? `on ${others.join(', ')}:` : ''} ${excerptOf(event)}`.trim();
-    // Only the sender has signed the message, so the line always names it.
+    // Only the sender has signed the message, so the line always names the sender.
     const what = `${verbs[type] ?? type}${isRelayed ? `, as reported by ${sender}` : ''}`;
     return [...takeJoined(space), { kind: 'message', who, what, detail }];
   }

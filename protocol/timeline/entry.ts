@@ -41,7 +41,7 @@ export interface TimelineEntry extends Sentence {
   readonly topic?: string | undefined;
 }
 
-/** Connections of agents, and deliveries. Only `ampmesh events` lists those. */
+/** Routine events are the connections of agents, and deliveries. Only `ampmesh events` lists them. */
 export const isRoutine = ({ kind }: Sentence) => kind === 'routine';
 
 export function formatEntry({ who, what, detail }: Sentence): string {
@@ -53,7 +53,7 @@ export function nameIn({ names }: LoggedEvent, did: unknown): string {
   return String(fieldsOf(names)[String(did)] ?? `…${String(did).slice(-8)}`);
 }
 
-/** Names the agents of the field `missing`, and counts those that it omits. */
+/** Names the agents of the field `missing`, and counts the agents that the field omits. */
 export function listMissing(event: LoggedEvent): string {
   const names = ((event.missing ?? []) as readonly string[]).map((did) => nameIn(event, did)).sort();
   const moreCount = Number(event.missingCount ?? 0) - names.length;

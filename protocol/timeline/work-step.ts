@@ -5,7 +5,7 @@ import { talliesForm } from '../auction/tallies.ts';
 import * as f from '../message-fields.ts';
 import { usageForm } from '../models/thinking.ts';
 
-/** The bids or ballots that the timeline lists one by one. It counts the others. */
+/** The most bids or ballots that the timeline lists one by one. The rest are only counted. */
 export const listedMax = 8;
 /** As long as the excerpts of other events. */
 export const stepTextMax = 160;

@@ -19,7 +19,10 @@ export class Breakers {
     if (hasFailed) this.#failures.set(key, { count, atMs });
   }
 
-  /** Whether the breaker is open. After `openMs` it is half-open: one failure reopens it, and a success closes it. */
+  /**
+   * Whether the breaker is open. After `openMs` the breaker is half-open: one failure reopens it, and a success
+   * closes it.
+   */
   isOpen(asker: string, agent: string, atMs: number): boolean {
     const last = this.#failures.size === 0 ? undefined : this.#failures.get(`${asker} ${agent}`);
     return (

@@ -1,4 +1,7 @@
-/** Converts between the three forms of a budget: that of messages, that of bids in millionths, and that of accounts. */
+/**
+ * Converts between the three forms of a budget: the form in messages, the form in bids (in millionths), and the
+ * form in accounts.
+ */
 import { type Amount, amountMax, type Ceiling, mapAmount } from '../budget/amount.ts';
 import type { Spending } from '../budget/spending.ts';
 import type { Budget } from '../messages.ts';

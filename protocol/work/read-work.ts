@@ -23,8 +23,8 @@ const restSchema = z.object({
 });
 
 /**
- * Parses a validated envelope, or returns `undefined` if it is not about work. A plain bid covers those of the `called`
- * skills that it names, or else those that its sender has `announced`.
+ * Parses a validated envelope, or returns `undefined` if it is not about work. A plain bid covers the `called`
+ * skills that it names, or else the skills that its sender has `announced`.
  */
 export function readWork(
   message: Envelope & DeliveredWithClock,

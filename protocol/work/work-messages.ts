@@ -28,7 +28,7 @@ export type IncomingWork<Type extends WorkType = WorkType> = OutgoingWork<Type> 
   readonly from: Did;
   /** The coalition's space, if the work belongs to one. */
   readonly space: MessageId | undefined;
-  /** True if it was sent without `terms`. Its sender understands only the top-level message fields. */
+  /** True if the message was sent without `terms`. The sender understands only the top-level message fields. */
   readonly isPlain: boolean;
 };
 

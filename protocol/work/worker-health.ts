@@ -15,7 +15,7 @@ export interface Avoidance {
   readonly reason: 'failing' | 'slow' | 'overdue';
   /** Unix ms. Absent for `overdue`, which ends with the work. */
   readonly untilAt?: number | undefined;
-  /** For `slow`: how many times as long as its peers it took. */
+  /** For `slow`: how many times as long as its peers the worker took. */
   readonly slowdown?: number | undefined;
 }
 
@@ -35,7 +35,7 @@ class Worker {
   /** The longest recent time of a success, which fades too. */
   peakMs = 0;
   succeededAtMs = -Infinity;
-  /** The good results that it still needs after its last bad one. */
+  /** The number of good results that the worker still needs after its last bad result. */
   trialCount = 0;
   restMs = 0;
   rest: (Avoidance & { readonly untilAt: number }) | undefined;

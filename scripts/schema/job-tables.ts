@@ -10,7 +10,7 @@ type Schema = z.core.JSONSchema.JSONSchema;
 const propertiesOf = (schema: Schema) => Object.entries(schema.properties ?? {}) as [string, Schema][];
 const fieldsOf = (schema: z.ZodType) => propertiesOf(z.toJSONSchema(schema, { unrepresentable: 'any' }));
 
-/** The page defines these once. A shape comes before those that it contains. */
+/** The page defines these shapes once. A shape comes before the shapes that it contains. */
 const sharedShapes = Object.entries({
   Bid: ownBidSchema,
   Credential: credentialSchema,
@@ -78,7 +78,9 @@ function renderShape(schema: Schema): string {
   if (schema.properties === undefined) return String(schema.type ?? 'any');
   const fields = propertiesOf(schema).map(([name, field]) => {
     const shape = renderShape(field);
-    return `${name}${schema.required?.includes(name) ? '' : '?'}${shape === 'string' ? '' : `: ${shape}`}`;
+    const optionalMark = schema.required?.includes(name) ? '' : '?';
+const typeSuffix = shape === 'string' ? '' : `: ${shape}`;
+return `${name}${optionalMark}${typeSuffix}`;
   });
   return `{${fields.join(', ')}}`;
 }

@@ -79,7 +79,7 @@ function toSchema(schema: z.ZodType, isOpen = false): JsonSchema {
   return rest;
 }
 
-/** Of what readers get from others: they ignore the fields that they do not know. */
+/** The schema of data that readers get from other programs. It is open, because readers ignore unknown fields. */
 function toOpenSchema(schema: z.ZodType): JsonSchema {
   return toSchema(schema, true);
 }

@@ -18,7 +18,10 @@ import { type BookedTask, hasEnded, openTaskBook } from './task-store.ts';
 
 /** The maximum number of running jobs per caller. Each holds a space. */
 const jobsMax = 64;
-/** A result that is only a question. One with further fields, such as a coding agent's empty patch, is finished. */
+/**
+ * A result that is only a question. A result with further fields, such as a coding agent's empty patch, is
+ * finished.
+ */
 const questionResult = z.strictObject({ markdown: z.string(), needsInput: z.literal(true) });
 
 export type CallerTasks = ReturnType<typeof openCallerTasks>;
@@ -161,7 +164,10 @@ export function openCallerTasks(caller: IntegrationCaller, webhookHosts: readonl
   return {
     book,
     agent: delegate.agent,
-    /** Stores a message in a new task or in the one that it names. It is sent to the mesh later, by `pass`. */
+    /**
+     * Stores a message in a new task or in the task that the message names. The message is sent to the mesh later,
+     * by `pass`.
+     */
     async receive(message: Message, place: Pick<BookedTask, 'worker' | 'origin'>) {
       const options = z
         .object(askOptions)
@@ -242,7 +248,9 @@ function formatHistory(history: readonly object[]): string {
   const turns = history.map((message) => {
     const { role, parts } = Message.fromJSON(message);
     const content = contentOfParts(parts);
-    return `${role === Role.ROLE_AGENT ? 'Agent' : 'User'}: ${typeof content === 'string' ? content : JSON.stringify(content)}`;
+    const speaker = role === Role.ROLE_AGENT ? 'Agent' : 'User';
+const contentText = typeof content === 'string' ? content : JSON.stringify(content);
+return `${speaker}: ${contentText}`;
   });
   return turns.join('\n\n');
 }

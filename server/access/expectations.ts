@@ -23,7 +23,7 @@ export interface Expectation {
   readonly target: string;
   /** Set for an expectation of another machine. */
   readonly machine?: string | undefined;
-  /** For a path on that machine: the shares that serve it. */
+  /** For a path on that machine: the shares that serve the path. */
   readonly shares?: readonly string[] | undefined;
 }
 

@@ -1,4 +1,7 @@
-/** What one machine tells trusted ones of its parts and expectations, and how they read that. It names no path. */
+/**
+ * The report of its parts and expectations that a machine sends to trusted machines, and how they read it. The
+ * report names no path.
+ */
 import * as z from 'zod';
 import type { AccessFacts, MachineReport } from '../../node/access/index.ts';
 import { oneLine } from '../../protocol/models/fence.ts';

@@ -9,7 +9,7 @@ import type { Reminder } from './reminders.ts';
 
 const editorsShownMax = 5;
 
-/** One warning for each other editor of these files. It quotes that agent, so it belongs in a tool result. */
+/** One warning for each other editor of these files. A warning quotes that agent, so it belongs in a tool result. */
 export async function listEditWarnings(board: Board, paths: readonly string[]): Promise<Reminder[]> {
   const agent = await board.connection.agent();
   const edits = await listFreshEdits(board, paths.length === 1 ? paths[0] : '');

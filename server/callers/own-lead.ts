@@ -46,7 +46,10 @@ export function openLeadIntegration(callers: Callers, host: IntegrationHost): In
   };
 }
 
-/** A caller's leads: one that uses the best model, and one for each model that it has named. */
+/**
+ * A caller's lead agents: one lead uses the best model, and there is another for each model that the caller has
+ * named.
+ */
 function openLeads(caller: IntegrationCaller, host: IntegrationHost) {
   const leads = new Map<string | undefined, ReturnType<typeof openLead>>();
   return {

@@ -24,7 +24,9 @@ export function openAnnouncements(store: AgentStore, meanwhile: (act: (agent: Ag
 
   function listWork(): CapabilityAnnouncement[] {
     if ((place ?? work) === undefined) return [];
-    const text = `${workPrefix}${place ? ` in ${place}` : ''}${work ? `: ${work}` : ''}`;
+    const placeSuffix = place ? ` in ${place}` : '';
+const workSuffix = work ? `: ${work}` : '';
+const text = `${workPrefix}${placeSuffix}${workSuffix}`;
     return [{ capability: 'work', text, tags }];
   }
 

@@ -25,7 +25,7 @@ export interface Listener {
 
 export interface AssistantInit {
   readonly exchangeMax?: number | undefined;
-  /** The assistant's server lists few tools, and one that calls the others. */
+  /** The assistant's server lists only a few tools, plus one tool that calls the rest. */
   readonly hasShortList?: boolean;
   /** The assistant's owner states that its model runs on the team's machines. */
   readonly isLocal?: boolean;

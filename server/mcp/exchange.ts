@@ -28,7 +28,10 @@ export function createExchange(depthMax = depthMaxDefault) {
       personAtMs = Date.now();
     },
 
-    /** For mail of an agent that does not count. It may have been caused by the last message that was no reply. */
+    /**
+     * The depth of mail from an agent that does not count depths. Such mail may have been caused by the last
+     * message that was no reply.
+     */
     guessDepth: () => depthOf(lastStarted) + 1,
 
     /** The depth of a new message. @throws AmpError AMP-2203 if it is held */

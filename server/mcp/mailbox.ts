@@ -176,7 +176,7 @@ export function openMessages(store: AgentStore, self: string, exchangeMax?: numb
       }
       return true;
     },
-    /** DIDs of those who were written to, or wrote, under this name. */
+    /** The DIDs of the agents with this name that were sent a message, or that sent a message. */
     listContacts(name: string): readonly string[] {
       const named = [...sent.list(), ...inbox.list()].filter(
         (message) => message.name?.toLowerCase() === name.toLowerCase(),
@@ -192,9 +192,10 @@ export function openMessages(store: AgentStore, self: string, exchangeMax?: numb
       const { id, type, from, name, at, parent = '', thread = id, attachments: files = [] } = message;
       const about = 'task' in message ? message.task : parent;
       const answers = sent.get(about)?.to === from ? about : undefined;
-      const isMessage =
+      const endsOwnTask = (answers !== undefined && (taskEndTypes.has(type) || readNotice(message) !== undefined));
+const isMessage =
         messageTypes.has(type) ||
-        (answers !== undefined && (taskEndTypes.has(type) || readNotice(message) !== undefined));
+        endsOwnTask;
       if (inbox.get(id) !== undefined) return undefined;
 
       const guessed = answers === undefined ? exchange.guessDepth() : (sent.get(answers)!.depth ?? 0) + 1;

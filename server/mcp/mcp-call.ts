@@ -17,7 +17,7 @@ export interface McpCall {
   /** Send a file of the assistant's machine to the node. */
   attach(path: string): Promise<FileReference>;
   findBaseCommit(): Promise<string | undefined>;
-  /** `counts` are those of a shared tool. */
+  /** Reports progress. `counts` are the progress numbers of a shared tool. */
   progress(message: string, counts?: Omit<ToolProgress, 'message'>): void;
 }
 

@@ -57,7 +57,10 @@ const version = readProjectVersion();
 const checkedTools = ['ask', 'job', 'read_inbox', 'add_lesson'];
 /** The size limit of a file that is read as an MCP resource. */
 const resourceBytesMax = 4 * 2 ** 20;
-/** Claude Code shows its model only the names of tools until it loads them, so the instructions must say when to use them. */
+/**
+ * Claude Code shows its model only the names of tools until it loads them, so the instructions must say when to use
+ * the tools.
+ */
 const sourcesRule =
   "Your team's machines share sources there: documents, notes, code, git history, logs, databases and command output. " +
   'For an error, an incident or a fact that your folder does not explain, call search_documents, then follow each ' +

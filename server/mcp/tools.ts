@@ -138,8 +138,9 @@ export const mcpTools: Readonly<Record<McpToolName, McpTool>> = {
         return [await messages.vote(agent, parent, content)];
       }
       if (paths.length > 0) {
-        await checkFileReceiver(
-          parent === undefined ? (await findReceiver(to, call)).to : messages.find(parent).from,
+        const receiver = parent === undefined ? (await findReceiver(to, call)).to : messages.find(parent).from;
+await checkFileReceiver(
+          receiver,
           call,
         );
       }
@@ -337,7 +338,9 @@ async function readInbox(input: { wait: number; id?: string | undefined; offset:
   const shown: string[] = [];
   for (const mail of list()) {
     if (lines.join('').length > pageChars) break;
-    lines.push(...(await describeMessage(mail, input.id === undefined ? 0 : input.offset, locate)));
+    const startOffset = input.id === undefined ? 0 : input.offset;
+const messageLines = (await describeMessage(mail, startOffset, locate));
+lines.push(...messageLines);
     shown.push(mail.id);
   }
   // The answer of a cancelled call reaches no model.

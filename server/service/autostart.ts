@@ -21,7 +21,10 @@ export interface ServiceManager {
   findWarning?(): string | undefined;
 }
 
-/** What a service manager would pass on. Everything else comes from `service.env`, as it does after a reboot. */
+/**
+ * The variables that a service manager would pass on. Everything else comes from `service.env`, as it does after a
+ * reboot.
+ */
 const managerVariables = /^(HOME|USER|LOGNAME|SHELL|PATH|TMPDIR|XDG_RUNTIME_DIR)$/;
 const toolMs = 90_000;
 

@@ -106,7 +106,7 @@ async function savePart(
     };
     isChanged = earlier !== undefined && !isDeepStrictEqual(earlier, merged);
     const node = document.getIn(['parts', chosen]);
-    // Only changed fields are written, so that the comments of the others stay.
+    // Only changed fields are written, so that the comments of the other fields stay.
     if (isMap(node)) {
       for (const field of Object.keys({ ...earlier, ...merged })) {
         if (!(field in merged)) {
@@ -135,7 +135,7 @@ async function savePart(
   return find(await awaitService(isSettled, startMs)) ?? stopped(name, saved);
 }
 
-/** Keeps the settings that only the state file can give. A command's `PATH` is that of the shell that adds it. */
+/** Keeps the settings that only the state file can give. A command's `PATH` comes from the shell that adds it. */
 function keepSettings({ env: earlierEnv, ...earlier }: PartEntry, given: PartEntry): PartEntry {
   if (!['agent', 'run'].includes(describeEntry(given).kind)) return given;
   const { PATH: _, ...own } = (earlierEnv ?? {}) as PartEntry;

@@ -17,7 +17,7 @@ export const partKinds: Readonly<Record<string, () => Promise<PartKind<unknown>>
   slurm: async () => (await import('./parts/slurm-part.ts')).slurmPart,
 };
 
-/** `run` is an `ampmesh` command, such as a queue worker. It has a process of its own. */
+/** `run` is an `ampmesh` command, such as a queue worker. Such a part has a process of its own. */
 const kindNames = [...Object.keys(partKinds), 'run'];
 
 export const unknownKind = `It needs one of these fields: ${kindNames.join(', ')}.`;

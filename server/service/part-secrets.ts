@@ -14,7 +14,7 @@ const settingVariable =
 /** Whether a saved variable is a setting. Parts mask the values of all others in their errors. */
 export const isPlainVariable = (name: string) => settingVariable.test(name) || isResourceVariable(name);
 
-/** The variables that a node reads. Others may change without restarting it. */
+/** The variables that a node reads. Other variables may change without a restart of the node. */
 export const nodeVariable = /^(AMPMESH_|HF_|NODE_|SSL_)|_PROXY$/i;
 
 /** Among a part's `secrets`, it stands for the machine's state key. */

@@ -35,7 +35,7 @@ export async function recordAdded(
   file.write({ ...recorded, formats: formatLevels.current });
 }
 
-/** What would still wait after `recordAdded`. It stores nothing. */
+/** Returns what would still wait for consent after `recordAdded`, without storing anything. */
 export async function previewAdded(name: string, entry: PartEntry, isNew: boolean): Promise<Pending> {
   if (!hasChoices(entry as FolderSettings)) return nothingPending;
   const earlier = isNew ? { formats: formatLevels.current } : readOrReset(`${name}-0`);

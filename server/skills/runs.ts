@@ -127,7 +127,10 @@ async function showAfterWait(
   }
 }
 
-/** An unknown run, and one whose results are in a folder, must get their status before the first line. */
+/**
+ * Throws if the run is unknown, or if its results are in a folder that cannot be read. Call this before streaming
+ * results, because the HTTP status cannot change after the first line.
+ */
 export async function requireResults(
   runs: Runs,
   said: string,

@@ -4,7 +4,7 @@ import type { Runs } from '../../apps/runs/index.ts';
 import { checkOptions } from '../../client/define/index.ts';
 
 const name = z.string().min(1).optional();
-/** Each is read whole. */
+/** The most batches in one request, because each batch is read whole. */
 const batchesMax = 16;
 export const runsShape = z.array(z.string()).min(1).max(batchesMax);
 

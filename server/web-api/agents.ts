@@ -36,7 +36,10 @@ const groupOf = ({ did, name = did.slice(-8), identityName, versions }: Attached
 const isSkill = ({ tags }: Tagged) => tags?.some((tag) => tag.startsWith('skill:')) === true;
 const nameSkill = (record: Tagged) => (isSkill(record) ? record.capability : undefined);
 
-/** An agent's skills, or else its descriptions. Its other records, such as its offer to bid, only repeat those. */
+/**
+ * An agent's skills, or else its descriptions. The agent's other records, such as its offer to bid, only repeat the
+ * same information.
+ */
 export function listOffers(
   { peer }: Observability,
   { did, capabilities }: Pick<Attached, 'did' | 'capabilities'>,

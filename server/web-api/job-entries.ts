@@ -27,7 +27,7 @@ export function createEntryReader({ spaces: { machine } }: MeshPeer) {
       if (note && !lasting.some((key) => key in note) && entry.at + intentionMsMax < Date.now()) {
         expired.add(stored);
       }
-      // Only the goal's context is needed: the others repeat earlier entries.
+      // Only the goal's context is needed: the other contexts repeat earlier entries.
       else if (whyQuarantined(record, entry) === undefined) {
         entries.push(entry.type === 'broadcast' ? entry : { ...entry, context: {} });
       }

@@ -1,4 +1,7 @@
-/** Jobs as a viewer may see them: the operator all of this node, others those that they asked or belong to. */
+/**
+ * Jobs as a viewer may see them. The operator sees all jobs of this node, and other viewers see the jobs that they
+ * started or belong to.
+ */
 import { createEd25519Keys } from '../../node/adapters/ed25519-keys.ts';
 import { createSecureRng } from '../../node/adapters/secure-rng.ts';
 import { type JobHead, type Observability, sumSpent } from '../../node/observability/index.ts';

@@ -72,7 +72,7 @@ export function openMeshWork({ observability, accessControl }: IntegrationHost) 
   }
 
   return {
-    /** With `watch` it names the failing skills, and with `operate` also their errors. */
+    /** With `watch` the result names the failing skills, and with `operate` also their errors. */
     async showHealth(viewer: PageViewer): Promise<MeshHealth> {
       const agents = listAgents(observability, viewer).filter(({ isClient }) => !isClient);
       const { reports, skills, gaps } = await gather(viewer, agents);
@@ -109,7 +109,7 @@ export function openMeshWork({ observability, accessControl }: IntegrationHost) 
       return { failing: failing.sort((a, b) => b.atMs - a.atMs), faults, gaps };
     },
 
-    /** Without `operate`, it has only the viewer's own calls. */
+    /** Without `operate`, the result has only the viewer's own calls. */
     async showWork(viewer: PageViewer, group: string): Promise<AgentWork> {
       const replicas = listAgents(observability, viewer).filter((agent) => agent.group === group);
       const names = [...new Set([group, ...replicas.map(({ name }) => name)])].sort();

@@ -21,14 +21,15 @@ export function listNodes(observability: Observability, viewer: Viewer): readonl
     .sort((a, b) => Number(b.isHere) - Number(a.isHere) || a.name.localeCompare(b.name));
 }
 
-/** Names of other machines are for those who may `watch`. */
+/** Only viewers with the permission `watch` see the names of other machines. */
 export function nameOfNode(
   { peer, nodeNames, mesh }: Observability,
   { access }: Viewer,
   node: string,
 ): string {
   const isTold = node === peer.self || hasRight(access, 'watch');
-  return (isTold ? (nodeNames.get(node) ?? mesh.nameOf(node)) : undefined) ?? `…${node.slice(-8)}`;
+  const knownName = (isTold ? (nodeNames.get(node) ?? mesh.nameOf(node)) : undefined);
+return knownName ?? `…${node.slice(-8)}`;
 }
 
 /** 0 to 1; `undefined` while the agent is away. */

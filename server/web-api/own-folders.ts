@@ -66,7 +66,7 @@ export async function previewOwnFolder(
   return previewFolder(add, options);
 }
 
-/** A browser has no working directory, and that of the node would surprise. */
+/** A browser has no working directory, and the node's working directory would surprise the user. */
 function requireWholePath(path: string): void {
   if (isAbsolute(path) || path.startsWith('~')) return;
   throw new AmpError('AMP-1502', `Give the folder’s whole path, such as ~/${path}.`);

@@ -136,7 +136,7 @@ export function openPerson(caller: IntegrationCaller, { peer, journal, notify }:
         };
       case 'ballot': {
         const { question: text, decision: about, options, rule } = message;
-        // All members receive a ballot, but only those named in its record vote.
+        // All members receive a ballot, but only the members named in its record vote.
         const isVoter = JSON.stringify(message.record ?? {}).includes(did);
         return isVoter ? { kind: 'ballot', text, about, options, rule } : undefined;
       }
@@ -169,7 +169,7 @@ export function openPerson(caller: IntegrationCaller, { peer, journal, notify }:
     calls,
     callsIn,
     listOpen,
-    /** Owns the person's runs, as it does those that their token starts over HTTP. */
+    /** The key that owns the person's runs, including the runs that the person's token starts over HTTP. */
     ownerKey,
     promised,
     inbox,

@@ -32,7 +32,10 @@ export function isShare({ tags = [] }: { readonly tags?: readonly string[] | und
   return [sourceSkill.tag, documentsTag, modelsTag].some((tag) => tags.includes(tag));
 }
 
-/** It asks no owner, so a page can watch it, and list the shares only when it has changed. */
+/**
+ * A value that changes whenever the shares do. Reading it asks no owner, so a page can poll it, and list the shares
+ * only after a change.
+ */
 export function readSharesVersion({ peer }: Observability): string {
   const shares = [...peer.capabilities.index.records()]
     .map(({ body }) => body)

@@ -77,7 +77,7 @@ export async function operateAs(
   }
 }
 
-/** It reads only the roster, so no source works. */
+/** Lists the machines from the roster alone, so no source has to do any work. */
 async function listMachines(agent: Agent, isGuest: boolean): Promise<ShownMachine[]> {
   const access = { directory: {} };
   const { machines } = await readDirectory(agent, access);

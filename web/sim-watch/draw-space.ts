@@ -9,7 +9,7 @@ export interface SpacePicture {
   readonly positions: string;
   /** Each agent's value from 0 to 1. */
   readonly shades: readonly (number | undefined)[];
-  /** As in a frame. If set, it colours the agents instead of `shades`. */
+  /** The agents' kinds, encoded as in a frame. If set, the kinds colour the agents instead of `shades`. */
   readonly kinds?: string | undefined;
   /** Pairs of positions in the list of agents. */
   readonly edges: FilmHead['edges'];
@@ -94,10 +94,7 @@ function placeAgents({ width, height }: HTMLCanvasElement, space: SpacePicture['
   const radius = Math.max(1.5, Math.min(0.42 * cell, (space.isGrid ? 0.4 : 0.16) * spacing, 10));
   // Agents in a large cell are spread over it, so that they do not hide each other.
   const spread = space.isGrid ? Math.max(0, cell - 2.4 * radius) : 0;
-  const spots = Array.from({ length: count }, (_, agent) => ({
-    x: (view.getUint16(4 * agent) / 0xffff) * width + spread * (((agent * 0.754877) % 1) - 0.5),
-    y: (view.getUint16(4 * agent + 2) / 0xffff) * height + spread * (((agent * 0.56984) % 1) - 0.5),
-  }));
+  const spots = Array.from({ length: count }, (_, agent) => { const shareX = view.getUint16(4 * agent) / 0xffff; const shareY = view.getUint16(4 * agent + 2) / 0xffff; const jitterX = ((agent * 0.754877) % 1) - 0.5; const jitterY = ((agent * 0.56984) % 1) - 0.5; return { x: shareX * width + spread * jitterX, y: shareY * height + spread * jitterY }; });
   return { spots, radius };
 }
 

@@ -149,11 +149,12 @@ function draw(parts: readonly FilmPart[]): void {
   const words = end?.words ?? (head === undefined ? 'Starting.' : `Running: ${known} so far.`);
   const state = h('p', { id: 'state', class: end?.isFailed ? 'failed' : '' }, words);
   const isEmpty = end !== undefined && knownMs === 0 && !head?.space;
-  render(
+  const player = head && (isEmpty ? head.about : h(head.space ? SpacePlayer : Player, { film, head }));
+render(
     [
       controls && h(Sliders, controls),
       state,
-      head && (isEmpty ? head.about : h(head.space ? SpacePlayer : Player, { film, head })),
+      player,
     ],
     document.querySelector('main')!,
   );

@@ -98,7 +98,10 @@ export function mayOpen({ me }: ShownNow, name: string): boolean {
 const decode = (text: string) =>
   new URLSearchParams(`=${text.replaceAll(/[+&]/g, encodeURIComponent)}`).get('')!;
 
-/** Without a page that the user may open, it is Overview. For somebody who may only ask, it is the chat. */
+/**
+ * Chooses the view for an address. If the address names no page that the user may open, the view is Overview, or
+ * the chat for a user who may only ask.
+ */
 export function chooseView(now: ShownNow, address: string) {
   const [path = '', query] = address.split('?');
   const [named = '', given] = path.split('/').filter(Boolean);

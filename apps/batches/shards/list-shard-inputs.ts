@@ -1,4 +1,7 @@
-/** Lists the inputs of a run of shards. Those of open shards and the leftovers are in the mesh, and all others in its folder. */
+/**
+ * Lists the inputs of a run of shards. The inputs of open shards and the leftovers are in the mesh, and all other
+ * inputs are in the run's folder.
+ */
 import type { Agent } from '../../../client/connection/index.ts';
 import type { QueueLink } from '../../../client/internal.ts';
 import { AmpError, isErrorNamed } from '../../../protocol/errors.ts';
@@ -134,7 +137,7 @@ export async function* listOpenInputs(
   }
 }
 
-/** Both are in the order of their numbers. A later result replaces an earlier one. */
+/** Merges two streams that are each sorted by input number. A later result replaces an earlier one. */
 export async function* mergeInputs(
   earlier: AsyncIterable<BatchInput>,
   later: AsyncIterable<BatchInput>,

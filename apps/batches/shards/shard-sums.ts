@@ -14,7 +14,7 @@ export function addSums(a: ShardSums, b: ShardSums): ShardSums {
   };
 }
 
-/** Takes out the inputs that run again. What they have cost stays. */
+/** Subtracts the inputs that run again. Their cost stays in the sums. */
 export function removeInputs(sums: ShardSums, inputs: ShardSums): ShardSums {
   return { ...sums, ...combine(sums, inputs, -1) };
 }

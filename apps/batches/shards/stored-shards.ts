@@ -27,7 +27,7 @@ export interface ShardedOrder extends Omit<BatchOrder, 'count' | 'reusedCount' |
 export interface Shard {
   /** Counts from 1, and names its file. */
   readonly index: number;
-  /** It has the run's inputs from the number `first` on. */
+  /** The shard has the run's inputs from the number `first` on. */
   readonly first: number;
   readonly count: number;
   /** If a leftover has a stored call: the runner's key, which alone can continue it. */
@@ -45,7 +45,7 @@ export interface OpenShard extends Shard {
   readonly isRetry?: boolean | undefined;
 }
 
-/** What is read of the input files. */
+/** How far the input files have been read. */
 export interface FileCursor {
   /** The position of the current file in the plan. */
   readonly file: number;
@@ -118,7 +118,7 @@ export const leftoverStates = ['waiting', 'failed', 'unknown'] as const satisfie
 export const idOfShard = (run: string, index: number, nonce: string) => `${run}:shard-${index}-${nonce}`;
 export const runOfShard = (id: string) => /^([^:]+:[^:]+):shard-\d+-\w+$/.exec(id)?.[1];
 
-/** The records of leftovers sort by their numbers, and those of shards after them. */
+/** The records of leftovers sort by their numbers, and the records of shards sort after them. */
 export const stepOfLeftover = (number: number) => String(number).padStart(12, '0');
 export const stepOfShard = (index: number) => `s${stepOfLeftover(index)}`;
 

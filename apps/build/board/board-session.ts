@@ -176,7 +176,7 @@ export async function openBoardSession(
     async take(init: TakeInit): Promise<TakenTask | undefined> {
       const [freshPaths] = await Promise.all([listFreshPaths(board), resume()]);
       const held = leases.get(init.id ?? '');
-      const lease = held ?? (await claim(init, freshPaths)) ?? (await claimAfterBackoff(init, freshPaths));
+      let lease = held ?? (await claim(init, freshPaths)); lease ??= await claimAfterBackoff(init, freshPaths);
       if (lease === undefined) return undefined;
       try {
         const task = await prepareTask(board, lease.id, freshPaths, async () => repository);
@@ -194,7 +194,7 @@ export async function openBoardSession(
       await resume();
       await leases.get(id)?.renew();
     },
-    /** Passes the task to the merge queue. Its paths stay reserved until it lands or is reopened. */
+    /** Passes the task to the merge queue. The task's paths stay reserved until the task lands or is reopened. */
     async handIn(id: string, { commit = 'HEAD', fencing }: UpdateInit) {
       const lease = await findLease(id, fencing);
       const saved = await save(lease, commit);

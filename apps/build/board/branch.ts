@@ -27,7 +27,7 @@ import { Board, stages } from './board.ts';
 export const commitSchema = z.string().regex(commitPattern);
 const branchSchema = z.object({
   format: z.literal(1),
-  /** One for each bundle, oldest first: the commit that it ends at, and the number of landings in it. */
+  /** One entry for each bundle, oldest first: the commit that it ends at, and the number of landings in it. */
   links: z.array(z.object({ commit: commitSchema, count: z.int() })).min(1),
   /** Hand-ins that are in the branch, but whose tasks may not be closed yet. */
   unclosed: z.array(z.object({ id: z.string(), handedIn: commitSchema, commit: commitSchema })),

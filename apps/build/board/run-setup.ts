@@ -21,7 +21,7 @@ interface CachedSetup {
   readonly folder: string;
 }
 
-/** Each can be as large as a `node_modules` folder. */
+/** The most setups that are cached. Each can be as large as a `node_modules` folder. */
 const entriesMax = 3;
 const caches = new WeakMap<Sandbox, { entries: CachedSetup[]; last: Promise<unknown> }>();
 

@@ -11,7 +11,7 @@ const savedSchema = z.object({
   commit: commitSchema,
   /** Why the merge queue reopened the task, with the end of its log. */
   rejection: z.string().optional(),
-  /** The code was written in a sandbox, and nobody has agreed to run it outside one. */
+  /** The code was written in a sandbox, and nobody has agreed to run it outside a sandbox. */
   needsSandbox: z.boolean().optional(),
 });
 

@@ -10,7 +10,10 @@ import { type BoardTaskDetails, describeInDetail } from './task-states.ts';
 export interface TakenTask extends BoardTaskDetails {
   /** The board's commit, which contains every predecessor. */
   readonly base: string;
-  /** Files that other agents edited recently: those within the task's paths, or any if it has none. */
+  /**
+   * Files that other agents edited recently: the files within the task's paths, or all such files if the task has
+   * no paths.
+   */
   readonly recentlyEdited: readonly string[];
 }
 

@@ -79,7 +79,10 @@ export function findEditedSubmodule(before: Snapshot, after: Snapshot): string |
   )?.[0];
 }
 
-/** Adds the submodule `name`, and those inside it, to `edited` if it has uncommitted files or unpushed commits. */
+/**
+ * Adds the submodule `name`, and its nested submodules, to `edited` each if it has uncommitted files or unpushed
+ * commits.
+ */
 async function findEdits(init: SnapshotInit, name: string, edited: Map<string, string>): Promise<void> {
   const folder = join(init.path, name);
   if (!existsSync(folder) || readdirSync(folder).length === 0) return;

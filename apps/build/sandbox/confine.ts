@@ -64,7 +64,7 @@ export function confine(command: readonly string[], cwd: string, { hidden, kept 
       .map((path) => resolve(path))
       .filter(existsSync)
       .flatMap((path) => listPlaces(path).flatMap((place) => ['--bind', realpathSync(path), place])),
-    // What a program wrote there would be lost.
+    // The folders become read-only, because anything that a program wrote there would be lost.
     ...folders.flatMap((folder) => ['--remount-ro', folder]),
     ...['--chdir', resolve(cwd), '--', ...command],
   ];

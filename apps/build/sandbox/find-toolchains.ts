@@ -6,7 +6,7 @@ import { basename, delimiter, dirname, isAbsolute, join, resolve } from 'node:pa
 export interface Toolchains {
   /** The programs that were found. */
   readonly programs: readonly string[];
-  /** What a sandbox must mount and set for them. */
+  /** The paths that a sandbox must mount for the toolchains, and the variables that it must set. */
   readonly paths: readonly string[];
   readonly env: Readonly<Record<string, string>>;
 }

@@ -4,7 +4,7 @@ import { basename, dirname, join, resolve } from 'node:path';
 import { AmpError } from '../../../protocol/errors.ts';
 
 export interface Gpu {
-  /** The GPU's device file, and those that all GPUs of its driver share. */
+  /** The GPU's device file, and the device files that all GPUs of its driver share. */
   readonly devices: readonly string[];
   /** Selects it for a command outside the sandbox, which sees all devices. */
   readonly env: Readonly<Record<string, string>>;

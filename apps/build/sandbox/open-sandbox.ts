@@ -32,7 +32,10 @@ export interface Sandbox {
   readonly mounts: readonly string[];
   /** The programs outside the system's folders that commands can use. */
   readonly toolchains: readonly string[];
-  /** All variables of bubblewrap. It must start with no others, because a command can read those of process 1. */
+  /**
+   * The whole environment of bubblewrap. It must get no other variables, because a command can read the environment
+   * of process 1.
+   */
   readonly env: NodeJS.ProcessEnv;
   /** The program and arguments that run `command` in `cwd`. `temporary` is an empty folder, which becomes /tmp. */
   wrap(

@@ -13,7 +13,7 @@ export interface ShellInit {
   readonly signal: AbortSignal;
   readonly timeoutMs: number;
   readonly sandbox?: Sandbox | undefined;
-  /** The command waits for one of these, and has it alone. Its time limit starts then. */
+  /** The command waits for a GPU of this pool, and has that GPU alone. The time limit starts after the wait. */
   readonly gpus?: GpuPool | undefined;
   /** With `network: setup`, the sandbox gives only this command the machine's network. */
   readonly isSetup?: boolean;

@@ -26,7 +26,10 @@ const termsSchema = z.object({
   goal: z.string(),
   base: commitSchema,
   branch: z.string(),
-  /** The user's checks. A gate passed at the start, so every commit must pass it. The others must pass at the end. */
+  /**
+   * The user's checks. A gate passed at the start, so every commit must pass it. The other checks must pass at the
+   * end.
+   */
   tests: z.array(z.object({ command: z.string(), isGate: z.boolean(), counts: testCountsSchema.optional() })),
   setup: z.string().optional(),
   protect: z.array(z.string()),

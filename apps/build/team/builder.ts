@@ -83,8 +83,9 @@ export function createBuilder(
       }
     },
     /**
-     * The names of a copy's files, and the whole content of as many as fit: those in `wanted`, and then all others if
-     * they fit together. `isBrief` gives only the wanted ones. No file is cut, because the LLM might write it back.
+     * The names of a copy's files, and the whole content of as many as fit: first the files in `wanted`, and then
+     * all other files if they fit together. `isBrief` gives only the wanted files. No file is cut, because the LLM
+     * might write it back.
      */
     async describeFiles(copy: WorkingCopy, wanted: readonly string[], isBrief = false): Promise<Block[]> {
       const names = await listFiles(copy);

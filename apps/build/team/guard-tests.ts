@@ -10,7 +10,7 @@ const testPath =
 /** Files that configure a test runner, such as `conftest.py`, `.npmrc` and `vitest.config.ts`. */
 const testSettingsPath =
   /(^|\/)((conftest|sitecustomize)\.py|\.?(pytest|tox)\.(ini|toml)|\.(npm|yarn)rc(\.yml)?|\.mocharc[^/]*|(jest|vitest|ava)\.config\.\w+)$/;
-/** How those runners skip a test. */
+/** Matches an added line that skips a test, in the notations of common test runners. */
 const skipMark =
   /^\+.*(\.(skip|only|todo|Skip)\w*\b|\b(xit|xdescribe|xfail)\b|\b(skip|todo): *[t'"]|@(Disabled|Ignore)|#\[ignore)/m;
 /** In a list of protected paths, this stands for all files of `testSettingsPath`, including new ones. */
@@ -40,7 +40,10 @@ export function describeProtected(protect: readonly string[]): string {
   return oneLine(names.join(', '), 600);
 }
 
-/** The test files among `files`, those that the commands name, the makefile that they run, and the test runners' settings. */
+/**
+ * The test files among `files`, the files that the commands name, the makefile that the commands run, and the test
+ * runners' settings.
+ */
 export function listProtectedPaths(files: readonly string[], commands: readonly string[]): string[] {
   if (commands.length === 0) return [];
   const named = new Set(commands.flatMap(listNamedPaths));

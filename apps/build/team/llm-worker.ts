@@ -14,7 +14,7 @@ import { createWorkspaceTools, runShell, type Workspace, writeWorkspaceFile } fr
 import { type Account, type Builder, describeWorkspace, listFiles } from './builder.ts';
 import { isProtected } from './guard-tests.ts';
 
-/** What a build adds to a task. */
+/** The settings that a build adds to a task. */
 export interface TaskBrief {
   readonly checks?: readonly string[];
   /** Those of the checks that test this task. */

@@ -18,7 +18,7 @@ export interface PlanRequest {
   /** A disposable copy of the latest commit. */
   readonly copy: WorkingCopy;
   readonly signal: AbortSignal;
-  /** What the checks printed, and what became of the earlier plans. */
+  /** The output of the checks, and the outcome of the earlier plans. */
   readonly results: readonly Block[];
   readonly earlier?: {
     readonly design: Plan['design'];

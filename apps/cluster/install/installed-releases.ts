@@ -17,7 +17,7 @@ import { commandFlags, sharedFolder } from '../../../node/internal.ts';
 
 const place = '.local/share/ampmesh-releases';
 
-/** These are words of the host's shell. */
+/** Paths for use in a command, which the host's shell expands. */
 export const releasesWord = `"$HOME"/${place}`;
 export const currentWord = `${releasesWord}/"current-$(uname -n)"`;
 export const toCommand = (folderWord: string) =>

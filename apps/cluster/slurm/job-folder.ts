@@ -46,7 +46,7 @@ export class JobFolder {
     return existsSync(file) ? readJson(file) : process.env;
   }
 
-  /** Call it when no further job follows. */
+  /** Deletes the files that hold secrets. Call this when no further job follows. */
   deleteSecrets(): void {
     for (const name of ['order.json', 'environment.json']) rmSync(join(this.path, name), { force: true });
   }

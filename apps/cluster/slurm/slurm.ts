@@ -18,7 +18,7 @@ export interface JobState {
   readonly reason?: string | undefined;
   /** Such as `gpu[01-04]`. */
   readonly nodes: string;
-  /** As `[DAYS-][HOURS:]MINUTES:SECONDS`, if it has a limit. */
+  /** The job's remaining time as `[DAYS-][HOURS:]MINUTES:SECONDS`, if the job has a time limit. */
   readonly timeLeft?: string | undefined;
   /** When it has started, or when Slurm expects that. */
   readonly startsAt?: string | undefined;

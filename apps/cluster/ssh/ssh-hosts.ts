@@ -20,7 +20,7 @@ const hostsAtOnce = 16;
 const limitMs = { up: 600_000, status: 60_000, down: 180_000 };
 /** A terminal would echo the order with its secrets, and never end its input. */
 const sshOptions = '-T -o RemoteCommand=none -o BatchMode=yes -o ConnectTimeout=15 -o ServerAliveInterval=15';
-/** What the host prints first, so that a failed login can be told from a failed command. */
+/** The text that the host prints first, so that a failed login can be told from a failed command. */
 const loginMark = 'ampmesh-login';
 const notInstalled = 'ampmesh was not found there. "ampmesh cluster up --install" copies it.';
 /**

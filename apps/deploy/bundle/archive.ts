@@ -14,7 +14,7 @@ import { AmpError } from '../../../protocol/errors.ts';
 export const bundleLimits = {
   filesMax: 10_000,
   bytesMax: 128 * 2 ** 20,
-  /** Also the list of files, and what gzip adds to data that it cannot compress. */
+  /** This limit also covers the list of files, and the bytes that gzip adds to data that it cannot compress. */
   packedBytesMax: 136 * 2 ** 20,
 } as const;
 

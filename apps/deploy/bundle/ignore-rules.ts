@@ -12,7 +12,7 @@ export interface IgnoreRules {
   readonly deployFiles: readonly (IgnoreFile & { isNamed(path: string): boolean })[];
   /** The patterns of both kinds of file. */
   readonly allFiles: readonly IgnoreFile[];
-  /** What git tracks or would add, and the folders around that. */
+  /** The files that git tracks or would add, and the folders that contain them. */
   readonly keptByGit: ReadonlySet<string> | undefined;
   /** Whether a `!` pattern of `.deployignore` matches this folder or one around it. */
   readonly isReopened: boolean;

@@ -20,7 +20,7 @@ const layoutSchema = z.object({
 
 export type Layout = z.infer<typeof layoutSchema>;
 
-/** Returns the file for the bundle, if it needs one. */
+/** Returns the file that describes the bundle's layout, if the bundle needs such a file. */
 export function describeLayout(
   root: string,
   entries: readonly string[],

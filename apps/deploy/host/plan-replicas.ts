@@ -36,7 +36,7 @@ export type ReplicaAction =
 
 /** Hosts without a replica that install the version in advance, so that they take over quickly. */
 const standbyCount = 2;
-/** Replicas that start at once on one host. Between them, it notices when it is full. */
+/** The most replicas that start at once on one host. Between starts, the host notices when it is full. */
 const startingMax = 2;
 
 export function viewHost({ host, machine, room, deployments }: HostReport, name: string): HostView {
@@ -134,10 +134,11 @@ export function placeReplicas(facts: RolloutFacts): ReadonlyMap<string, number> 
   const isSettled = sum('ready') === sum('count');
   // Hosts can briefly disagree about room, and two of them must not stop a replica for one surplus.
   const fullest = () => places.toSorted((a, b) => b.count - a.count || compareText(a.host, b.host))[0];
-  if (
+  const countSpread = (fullest()?.count ?? 0) - (emptiest()?.count ?? Infinity);
+if (
     isSettled &&
     sum('count') === wanted &&
-    (fullest()?.count ?? 0) - (emptiest()?.count ?? Infinity) >= 2
+    countSpread >= 2
   ) {
     emptiest()!.count += 1;
   } else if (isSettled || wanted === 0) {
@@ -160,7 +161,7 @@ export function shouldPrepare(self: string, facts: RolloutFacts): boolean {
   return standbys.findIndex(({ host }) => host === self) < standbyCount;
 }
 
-/** Returns this host's next steps. It is called again when they are done, and after each report. */
+/** Returns this host's next steps. Called again when the steps are done, and after each report. */
 export function planReplicas(self: string, facts: RolloutFacts): ReplicaAction[] {
   const { hosts, verdicts } = facts;
   const own = hosts.find(({ host }) => host === self)!.replicas.filter(({ state }) => state !== 'stopping');

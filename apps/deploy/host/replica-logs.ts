@@ -4,7 +4,7 @@ import type { Agent } from '../../../client/connection/index.ts';
 import { isProofFor, type Proof, proofSchema } from '../plan/pass.ts';
 
 const skill = 'amp:deploy-logs';
-/** For each deployment. The service's own log has the older ones. */
+/** The most log lines that are kept for each deployment. The service's own log has the older lines. */
 const linesMax = 1_000;
 const timeoutMs = 10_000;
 

@@ -185,7 +185,10 @@ export class ReplicaSet {
       .find((home) => !inUse.includes(home))!;
   }
 
-  /** Those of replicas that were stopped with the service, and whose version was replaced meanwhile. */
+  /**
+   * Deletes the home folders of replicas that were stopped with the service, and whose version was replaced
+   * meanwhile.
+   */
   #deleteOldHomes(version: number): void {
     const { folder } = this.#init;
     const inUse = [version, ...[...this.#replicas].map(({ release }) => release.version)];

@@ -39,7 +39,7 @@ export interface ReplicaProcess {
   readonly health: ReplicaHealth;
   endTrial(): void;
   renewProofs(): void;
-  /** Resolves when the replica has ended its calls. It gets no new ones. */
+  /** Resolves when the replica has ended its calls. The replica gets no new calls. */
   drain(): Promise<void>;
   stop(): Promise<void>;
 }
@@ -112,7 +112,7 @@ export class Replica {
     await rm(this.#init.home, { recursive: true, force: true });
   }
 
-  /** Stops it within seconds. It keeps its home folder, for the next start of the service. */
+  /** Stops the replica within seconds. Its home folder is kept for the next start of the service. */
   async stop(): Promise<void> {
     this.#stopping.abort();
     await this.#process?.stop();

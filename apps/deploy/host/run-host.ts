@@ -29,7 +29,7 @@ export interface HostInit extends Pick<ReplicaInit, 'launch'> {
   readonly folder: string;
   readonly node: NodeAccess;
   readonly signal: AbortSignal;
-  /** For the install scripts of the bundle in this folder. It is absent if deployed code runs unconfined. */
+  /** Confines the install scripts of the bundle in this folder. Absent if deployed code runs unconfined. */
   readonly confine?: ((bundle: string) => Confine) | undefined;
   log(line: string): void;
   /** Called when the report or the host's own problem changes. */
@@ -47,7 +47,7 @@ const everyMs = {
 };
 /** Until the other hosts have reported, their replicas would seem to be missing. */
 const listenMs = { afterAbsence: everyMs.report + 1_000, afterRollCall: 1_500 };
-/** What a replica is assumed to need. It only excludes hosts that are full. */
+/** The resources that a replica is assumed to need. They only serve to exclude hosts that are full. */
 const replicaNeeds = { serve: { cpu: 0, memory: 128 }, needs: undefined };
 
 /** Runs until `signal` aborts. Without the log, it follows the plan that it has stored. */
@@ -188,7 +188,8 @@ export async function runHost({
   }
 
   async function readLog(): Promise<void> {
-    if (now() - times.read < (isLogWanted ? 0 : everyMs.readLog) || !agent.isUp) return;
+    const readEveryMs = (isLogWanted ? 0 : everyMs.readLog);
+if (now() - times.read < readEveryMs || !agent.isUp) return;
     times.read = now();
     isLogWanted = false;
     const found = await reader.read().catch((error: unknown) => {
@@ -204,7 +205,10 @@ export async function runHost({
     times.plan = now();
   }
 
-  /** The node adds the name and the labels of the pass to those of its machine. The record does not leave it. */
+  /**
+   * The node adds the name and the labels of the pass to its machine's name and labels. The record does not leave
+   * the node.
+   */
   function announceLabels(): void {
     const own = plan.passes.find(({ did }) => did === pass.did);
     const summary = own === undefined ? '' : [own.name, ...own.labels].join();

@@ -15,7 +15,7 @@ import {
   type Release,
 } from './plan.ts';
 
-/** What the hosts know about a deployment's versions. */
+/** The hosts' verdicts on a deployment's versions. */
 export interface VersionVerdicts {
   readonly passed: readonly number[];
   readonly rejected: readonly { readonly version: number; readonly reason: string }[];
@@ -96,7 +96,10 @@ export function rollBack(deployment: Deployment, verdicts: VersionVerdicts): Rel
   return earlier;
 }
 
-/** Returns the pass with this name, which is created if it is new. Without `labels`, it keeps its own. */
+/**
+ * Returns the pass with this name, which is created if it is new. Without `labels`, an existing pass keeps its
+ * labels.
+ */
 export async function admitPass(
   plan: Plan,
   key: AgentKey,

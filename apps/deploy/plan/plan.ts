@@ -12,7 +12,7 @@ import { bundleLimits, isSafePath } from '../bundle/archive.ts';
 import { isSignedBy } from './pass.ts';
 
 export const planLimits = {
-  /** With their releases, they stay within the 256 files of a task. */
+  /** The most deployments. Together with their releases, this many stay within the 256 files of a task. */
   deploymentsMax: 50,
   /** The wanted release, the one before it, and one more for a second rollback. */
   releasesMax: 3,
@@ -27,7 +27,7 @@ export const namePattern = /^[a-z0-9][a-z0-9_-]{0,39}$/;
 export const nameSchema = z.string().regex(namePattern);
 const didSchema = z.string().regex(didPattern);
 
-/** What the hosts check before they start a version that has not passed its trial. */
+/** The conditions that the hosts check before they start a version that has not passed its trial. */
 const guardsSchema = z.object({
   /** The agents and skills of other deployments, such as `skill review~staging`. */
   takenNames: z.array(z.object({ name: z.string(), by: z.string(), isAgent: z.boolean().optional() })),

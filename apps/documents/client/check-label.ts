@@ -107,7 +107,10 @@ export async function selectStores(agent: Agent, owners: readonly string[], labe
     .map((store) => store.agent);
 }
 
-/** For each LLM agent or model server: why the source does not admit it, or `null`. A folder also logs whom it admits. */
+/**
+ * For each LLM agent or model server: why the source does not admit that reader, or `null`. A folder also logs whom
+ * it admits.
+ */
 export async function admitReaders(
   agent: Agent,
   did: string,

@@ -12,7 +12,10 @@ export const documentFit = {
   lackingMax: 0.3,
   /** Of documents that fit equally, the latest is most often the one that is meant. */
   olderFactor: 0.85,
-  /** What it is worth that the passage itself has the word. A passage that mentions a year or a quarter is often from another. */
+  /**
+   * The score if the passage itself has the word. A passage that mentions a year or a quarter is often from another
+   * year or quarter.
+   */
   ofMention: (word: string) => (/^\D*((19|20)\d\d|\d)$/.test(word) ? 0.2 : 0.8),
 };
 

@@ -10,7 +10,7 @@ export interface SharedFolderAccess {
   readonly entries: readonly DocumentAccess[];
   /** Earlier entries match too. */
   readonly hasMore: boolean;
-  /** Lines that could not be read, such as one that a crash cut off. */
+  /** The number of lines that could not be read, such as a line that a crash cut off. */
   readonly damagedCount: number;
 }
 
@@ -40,9 +40,11 @@ export function groupAccess(entries: readonly DocumentAccess[]): DocumentAccess[
     const { requester, job, action, at } = entry;
     const isOfTeam = job !== undefined || action === 'admit' || action === 'answer';
     const latest = waiting.get(requester);
-    const isNear =
+    const gapMaxMs = gapsMax[isOfTeam ? 'teamMs' : 'searchMs'];
+const sinceLatestMs = at - (latest?.at(-1)?.at ?? -Infinity);
+const isNear =
       latest?.at(-1)?.refusal === entry.refusal &&
-      at - (latest?.at(-1)?.at ?? -Infinity) <= gapsMax[isOfTeam ? 'teamMs' : 'searchMs'];
+      sinceLatestMs <= gapMaxMs;
     const group = byJob.get(`${requester} ${job}`) ?? (isNear ? latest! : []);
     if (group.length === 0) groups.push(group);
     group.push(entry);

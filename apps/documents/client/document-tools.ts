@@ -37,9 +37,12 @@ import { searchDocuments } from './search-documents.ts';
 import { describeUnreadReferences, withNamings } from './unread-references.ts';
 
 export interface DocumentToolResult {
-  /** What an answer may cite. */
+  /** The sources that an answer may cite. */
   readonly sources: readonly Evidence[];
-  /** What an LLM reads in place of a source's text. A citation keeps the text, by which its owner finds it again. */
+  /**
+   * The text that an LLM reads in place of a source's text. A citation keeps the original text, by which the owner
+   * finds the source again.
+   */
   readonly shownTexts?: ReadonlyMap<Evidence, string | undefined>;
   /** Advice for the LLM, such as how to read on. */
   readonly notes: readonly string[];
@@ -337,9 +340,7 @@ export function toBriefed(passage: Passage): Evidence {
 /** Names a source for an LLM: its owner, place, title, headings and date. */
 export function labelOf({ by, place, context, sourceQuery }: Evidence): string {
   // A query result needs no place in its label, because the LLM knows the query that it has sent.
-  return place === undefined || sourceQuery !== undefined
-    ? by
-    : `${by}: ${place}${context ? ` (${context})` : ''}`;
+  if (place === undefined || sourceQuery !== undefined) return by; return context ? `${by}: ${place} (${context})` : `${by}: ${place}`;
 }
 
 /** A source's text, after the first lines of its file if `all` has them nowhere else before it. */

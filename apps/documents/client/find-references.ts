@@ -11,7 +11,7 @@ import { type SearchInit, searchDocuments } from './search-documents.ts';
 const fileCounts = [3, 2, 1];
 /** A further document is followed if it has this share of the best score. */
 const anchorShareMin = 0.8;
-/** A file needs this score. One that names the document also needs this share of the best file's. */
+/** A file needs `scoreMin`. A file that names the document also needs `shareOfBestMin` of the best file's score. */
 const scoreMin = 0.22;
 const shareOfBestMin = 0.6;
 const mentionMin = 0.4;
@@ -27,9 +27,9 @@ export interface Naming {
 }
 
 /**
- * Returns passages of files that refer to the best of `passages`, each with `refersTo`. For each of those documents,
- * `isLikelyChange` stays with the best file, and with those that name its number. Each search has its passage's label.
- * `onNaming` also gets the files that rank too low to be returned.
+ * Returns passages of files that refer to the best of `passages`, each with `refersTo`. For each document that is
+ * referred to, `isLikelyChange` stays with the best file, and with the files that name its number. Each search has
+ * its passage's label. `onNaming` also gets the files that rank too low to be returned.
  */
 export async function findReferences(
   agent: Agent,

@@ -62,7 +62,10 @@ export interface ScoredExcerpt extends Excerpt {
   readonly choice?: DocumentChoice | undefined;
   /** In a second search, the name that this passage contains. */
   readonly link?: string | undefined;
-  /** The first lines of the file, which say what it is and when it applies. Absent if `text` has them. */
+  /**
+   * The first lines of the file, which say what the file is and when it applies. Absent if `text` includes these
+   * lines.
+   */
   readonly opening?: string | undefined;
   /** In a search with `about`: how surely the file names that document, from 0 to 1, and whether it seems to change it. */
   readonly reference?:

@@ -41,7 +41,7 @@ export interface SearchInit extends DocumentFilter, Labelled {
   readonly skipsRecords?: boolean | undefined;
   /** Looks for the documents that refer to this one. */
   readonly about?: ReferredDocument | undefined;
-  /** The agent's own documents, to be searched like those of another owner. */
+  /** The agent's own documents, to be searched like another owner's documents. */
   readonly own?: DocumentSource | undefined;
   /** Searches with the permissions of a job's requester. */
   readonly delegation?: Delegation | undefined;
@@ -73,11 +73,11 @@ export interface SearchResult {
   readonly unanswered: readonly (NamedSource & { readonly agent: Did; readonly reason: string })[];
   /** The number of files that the contacted owners could not read. */
   readonly unreadFiles: number;
-  /** The owners of those files, each with its number of unread files. */
+  /** The owners of the unread files, each with its number of unread files. */
   readonly unreadBy: readonly { readonly agent: Did; readonly name: string; readonly count: number }[];
   /** Owners that are still indexing, each with its number of files that were not searched: 0 if only embeddings are missing. */
   readonly pendingBy?: SearchResult['unreadBy'];
-  /** What owners did not read of their logs and databases. */
+  /** Notices about the parts of their logs and databases that owners did not read. */
   readonly notices?: readonly string[];
   /** The search's filter, if no file of any owner that replied matches it. */
   readonly unmatchedFilter?: DocumentFilter;
@@ -155,9 +155,7 @@ export async function searchDocuments(
   const isNamed = findTitlesIn(text);
   // A matching title shows that one subject was found, not that the question is answered.
   // Nor does a matching name, and summaries say little about which other owners mention it.
-  const isGood = ({ score, passages: [best] }: OwnerReply) =>
-    score - (best !== undefined && isNamed(best) ? titleBonus : 0) >= scoreWanted &&
-    (best === undefined || replies.size >= askedForNameMin || !sharesOnlyNames(text, best.text));
+  const isGood = ({ score, passages: [best] }: OwnerReply) => { if (best === undefined) return score >= scoreWanted; const scoreWithoutTitle = isNamed(best) ? score - titleBonus : score; const hasAskedEnough = replies.size >= askedForNameMin; return scoreWithoutTitle >= scoreWanted && (hasAskedEnough || !sharesOnlyNames(text, best.text)); };
   let round = isAll ? candidates : chooseFirstRound(searchable, init.skipsRecords !== true);
   while (round.length > 0) {
     const latest = await Promise.all(round.map((owner) => ask(owner.agent, { text, limit: ownerLimit })));
@@ -324,7 +322,7 @@ function shouldWiden(
   );
 }
 
-/** What the replies leave out. */
+/** Lists the gaps in the owners' replies. */
 export async function listGaps(
   agent: Agent,
   replies: ReadonlyMap<Did, OwnerReply | string>,

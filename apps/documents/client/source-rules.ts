@@ -71,7 +71,7 @@ export function readSource(agent: Agent, did: string, delegation?: Delegation): 
   return readFresh(cacheOf(delegation ?? agent).sources, did) ?? refreshSource(agent, did, delegation);
 }
 
-/** Asks the source now. One that is offline keeps its last known rule. */
+/** Asks the source now. An offline source keeps its last known rule. */
 export function refreshSource(agent: Agent, did: string, delegation?: Delegation): Promise<KnownSource> {
   const { sources } = cacheOf(delegation ?? agent);
   const known = sources.get(did);
@@ -120,7 +120,10 @@ async function readCodeSource(agent: Agent, did: string): Promise<KnownSource | 
   };
 }
 
-/** Who runs an agent. If no node vouches for that, as for a guest's request, the identity has no signer, and nothing admits it. */
+/**
+ * Identifies who runs an agent. If no node vouches for that, as for a guest's request, the identity has no signer,
+ * and nothing admits it.
+ */
 export function identifyHost(agent: Agent, did: string): Promise<Identity> {
   const cache = cacheOf(agent);
   const known = readFresh(cache.hosts, did);

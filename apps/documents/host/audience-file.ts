@@ -32,15 +32,19 @@ export function writeAudienceFile(agentFolder: string, given: AudienceRule, rule
 }
 
 /**
- * A share admits the team from the moment at which it gets an audience. One that has an audience already needs its owner's
- * consent. A list of DIDs means exactly those keys: in a mesh without people, every laptop is a trusted machine.
+ * A share admits the team from the moment at which it gets an audience. A share that has an audience already needs
+ * its owner's consent. A list of DIDs means exactly those keys: in a mesh without people, every laptop is a trusted
+ * machine.
  */
 export function withTeam(before: AudienceRule, rule: AudienceRule): AudienceRule {
   const isNew = before.audience === undefined && rule.audience?.every(isDid) === false;
   return isNew || before.admitsTeam ? { ...rule, admitsTeam: true } : rule;
 }
 
-/** Applies options that the owner has just typed. Unlike those of a restart, they replace what `access set` chose. */
+/**
+ * Applies options that the owner has just typed. Unlike the options of a restart, they replace what `access set`
+ * chose.
+ */
 export function changeAudienceFile(agentFolder: string, typed: AudienceRule): void {
   const before = readAudienceFile(agentFolder);
   const change = Object.fromEntries(Object.entries(typed).filter(([, value]) => value !== undefined));

@@ -27,8 +27,8 @@ export const isErasing = (db: Database) =>
   db.count("SELECT count(*) FROM sqlite_schema WHERE name = 'words_content'") > 0;
 
 /**
- * From now on, the index overwrites what it deletes. FTS5 can remove a row's words in place only if it stores their
- * text, so `words` is built again with it, once.
+ * From now on, the index overwrites deleted data. FTS5 can remove a row's words in place only if it stores their
+ * text, so `words` is built again with the text, once.
  */
 export function makeErasing(db: Database): void {
   if (isErasing(db)) return;

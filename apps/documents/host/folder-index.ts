@@ -57,7 +57,7 @@ export interface FolderIndexInit {
   readonly encoding?: string | undefined;
   readonly exclude?: readonly string[] | undefined;
   readonly unmask?: readonly string[] | undefined;
-  /** Without it, and until it resolves, search works by words. It is tried again after a failure. */
+  /** Opens the embedder, and is called again after a failure. While there is no embedder, search works by words. */
   readonly openEmbedder?: ((signal: AbortSignal) => Promise<PassageEmbedder>) | undefined;
   /** The index has caught up with the folder's text, or with its embeddings. */
   readonly onChange: () => void;
@@ -225,7 +225,7 @@ export class FolderIndex {
     const stamps = index.stamps();
     const present = new Set(files.map(({ file }) => file));
     const removed = [...stamps.keys()].filter((file) => !present.has(file));
-    // New and edited files come before those that only need a newer reader, and recent files before old ones.
+    // New and edited files come before files that only need a newer reader, and recent files before old files.
     const isUpgrade = (listed: ListedFile) => Number(isStillValid(stamps.get(listed.file), listed));
     const changed = files
       .filter((listed) => stamps.get(listed.file) !== stampOf(listed))

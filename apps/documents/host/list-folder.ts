@@ -25,7 +25,7 @@ export interface Listing {
   /** Every folder that was entered, to be watched. */
   readonly folders: readonly string[];
   readonly unread: readonly UnreadFile[];
-  /** What the machine protects, except what the share's own patterns match now. */
+  /** The paths that the machine protects, except paths that the share's own patterns match now. */
   readonly withheld: readonly Withheld[];
   /** The files and subfolders that a share leaves out by default, relative to the folder. */
   readonly excluded: readonly string[];
@@ -187,7 +187,7 @@ export function listFolder(given: string, filesMax = Number.POSITIVE_INFINITY, r
     const steps = relative(root, target);
     if (steps.split(sep)[0] !== '..' && !isAbsolute(steps)) return;
 
-    // Whoever can write to the folder can make links, so they lead only to logs.
+    // Anybody who can write to the folder can make links, so a link that leaves the folder is followed only to a log.
     const isLog =
       include.includes('links') && hasLogName(file) && hasLogName(target) && lstatSync(target).isFile();
     if (isLog && !listEnclosing(dirname(target)).some((folder) => exit?.check(folder, true))) {

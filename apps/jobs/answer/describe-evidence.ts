@@ -151,7 +151,7 @@ export function summariseChecked(checked: Checked | undefined): readonly string[
   ];
 }
 
-/** What to do next, if no LLM has read the records. */
+/** Advice on the next step, if no LLM has read the records. */
 export function adviseOnRecords(
   checked: Checked | undefined,
   facts: readonly Evidence[] = [],

@@ -19,7 +19,7 @@ export interface RankedPart {
   readonly part: Contribution;
   /** Comparable within one job. */
   readonly score: number;
-  /** The question asks for it, however it compares with the others. */
+  /** The question asks for this part, however the part compares with the other parts. */
   readonly isAskedFor: boolean;
 }
 

@@ -64,7 +64,10 @@ export function reportTeam(view: JobView) {
         by: nameOf(author),
         text: readableText(content),
       })),
-    /** What the agents knew. `clue` is the position of the fact that led to this one, `disputes` of one that it contradicts. */
+    /**
+     * The facts that the agents knew. `clue` is the position of the fact that led to this one, `disputes` is the
+     * position of a fact that this one contradicts.
+     */
     facts: (team.facts ?? []).map(({ by, place, text, clue, disputes, link, at }) => ({
       by,
       place,

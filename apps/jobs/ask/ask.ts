@@ -16,7 +16,7 @@ import { retrieve } from './retrieve.ts';
 import { mayDetach, type RoutedInit, type Runner } from './runner.ts';
 import { streamAnswer } from './stream-answer.ts';
 
-/** All that may differ between interfaces. */
+/** The settings of a request that may differ between interfaces. */
 export interface Route {
   readonly runner: Runner;
   /** Skips the cache and the fallback. @default false */

@@ -38,7 +38,8 @@ export async function followQuestion(agent: Agent, init: AskInit, searches: read
     sources.inherit({ owner: passage.agent, text: passage.text }, passage.label ?? []);
   }
   const passages = used.filter(({ via }) => via === undefined).map(toBriefed);
-  // Beside records, the follower ranks the passages again. One that a name led to may match the question too.
+  // If the sources have records, the follower ranks the passages again. A passage that a name led to may match the
+  // question too.
   const scoreMin = sources.hasRecords ? 0 : weakScoreMin;
   const nearest = first.result.passages
     .filter(({ score, agent: owner }) => score >= scoreMin && (among?.includes(owner) ?? true))

@@ -21,7 +21,7 @@ import type { AskInit } from '../job/index.ts';
 
 const passagesMax = 12;
 const laterMax = 3;
-/** What the lead gets if no passage is relevant. */
+/** The most weak passages that the lead gets if no passage is relevant. */
 const weakMax = 3;
 export const weakScoreMin = 0.2;
 const runnersUpMax = 6;
@@ -47,7 +47,7 @@ export interface FirstSearch {
   readonly isGuest: boolean;
 }
 
-/** Of private folders, the team gets only those in `privateOwners`. Returns `undefined` if no owner may be asked. */
+/** The team gets only the private folders that are in `privateOwners`. Returns `undefined` if no owner may be asked. */
 export async function prepareResearch(
   agent: Agent,
   init: AskInit,
@@ -60,10 +60,7 @@ export async function prepareResearch(
   const isInJob = (owner: { readonly agent: string }) =>
     privateOwners.some((privateOwner) => privateOwner.agent === owner.agent);
 
-  const mayUse = (owner: string, isRestricted: boolean) =>
-    (only?.includes(owner) ?? true) &&
-    (init.folders?.includes(owner) ?? true) &&
-    (!isRestricted || isInJob({ agent: owner }));
+  const mayUse = (owner: string, isRestricted: boolean) => { const isSearched = only?.includes(owner) ?? true; const isAllowedFolder = init.folders?.includes(owner) ?? true; return isSearched && isAllowedFolder && (!isRestricted || isInJob({ agent: owner })); };
   // The chain that led to a passage names its files, and quotes them.
   const mayShow = ({ agent: owner, isRestricted, label = [] }: Passage) =>
     label.every(isInJob) && mayUse(owner, isRestricted === true);

@@ -46,7 +46,7 @@ function hasChanged(earlier: string, current: string | undefined): boolean {
   return current !== undefined && !earlier.startsWith(current);
 }
 
-/** What an answer depends on, read before its job begins. */
+/** Reads the state of the mesh that an answer depends on. Call this before the answer's job begins. */
 export async function readMeshState(agent: Agent) {
   const agents = await agent.listAgents();
   return { at: Date.now(), before: agents.flatMap(readAuthor), shares: digestOwners(agents) };

@@ -15,7 +15,7 @@ export interface Opinion {
   readonly why: string;
   /** The change from the agent's estimate in the previous round. */
   readonly change: number;
-  /** The agents that it credits for the change or, if it names none, those towards which it moved. */
+  /** The agents that this opinion credits for the change or, if it names none, the agents towards which it moved. */
   readonly movedBy: readonly Did[];
 }
 

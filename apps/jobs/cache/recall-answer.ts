@@ -86,7 +86,7 @@ export async function recallAnswer(agent: Agent, init: RecallInit): Promise<Reca
 }
 
 interface Done extends Pick<CachedAnswer, 'result' | 'restsOn' | 'at' | 'shares'> {
-  /** The agents as they were when the job began: one that is edited meanwhile must not count as the author. */
+  /** The agents as they were when the job began: an agent that is edited meanwhile must not count as the author. */
   readonly before?: readonly AnswerAuthor[] | undefined;
 }
 

@@ -126,7 +126,10 @@ async function postSaved(space: Space, states: readonly SavedPart[]): Promise<vo
   for (const saved of states) await space.post(jobMessage(space.id, { saved }));
 }
 
-/** The requirements for a new team: those already met, and those promised by agents that did not offer again. */
+/**
+ * The requirements for a new team: requirements that are already met, and requirements that were promised by agents
+ * that did not offer again.
+ */
 export function listOwed(from: JobCheckpoint, offers: readonly JobOffer[]): readonly Requirement[] {
   const again = from.offers.filter(({ name }) => offers.some((offer) => offer.name === name));
   const renamed = new Set(

@@ -38,7 +38,7 @@ export interface JobOrder
   readonly answer?: StoredJobResult;
 }
 
-/** What a line of the timeline reports. */
+/** The event that a line of the timeline reports. */
 export type JobEvent =
   | { readonly type: 'attempt' | 'offer' | 'judging' | 'team' | 'problem' | 'failed' | 'skipped' }
   /** No team could be formed, and none worked on the job before. `what` is the description of the error AMP-1406. */

@@ -39,7 +39,7 @@ interface Coder {
   readonly trustsRequester: boolean;
 }
 
-/** A patch of an earlier step or turn. Its header names its base, and the patches whose changes it contains. */
+/** A patch of an earlier step or turn. The patch's header names its base, and the patches whose changes it contains. */
 interface EarlierPatch {
   readonly path: string;
   readonly sha256: string;
@@ -76,7 +76,7 @@ export async function openAcpWorker(
 }
 
 async function findObstacle(repository: string, commit: string | undefined): Promise<string | undefined> {
-  if (commit === undefined || (commitPattern.test(commit) && (await hasCommit(repository, commit)))) {
+  if (commit === undefined) return undefined; const isInClone = commitPattern.test(commit) && (await hasCommit(repository, commit)); if (isInClone) {
     return undefined;
   }
   return `Its clone of ${basename(repository)} lacks the requester's commit ${oneLine(commit.slice(0, 12), 12)}. Either the request comes from another repository, or the clone needs "git fetch".`;

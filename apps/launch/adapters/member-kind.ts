@@ -37,7 +37,7 @@ export interface MemberInit {
   readonly threshold: number;
   /** The same task always has the same result and no side effect, so askers may cache it. */
   readonly isPure?: boolean | undefined;
-  /** The member changes nothing, so it answers every question that fits, and not only those that name it. */
+  /** The member changes nothing, so it answers every question that fits, and not only the questions that name it. */
   readonly isReadOnly?: boolean | undefined;
   /** The member repeats a task that a restart interrupted, and a check may have it repeat a part. */
   readonly isIdempotent?: boolean | undefined;

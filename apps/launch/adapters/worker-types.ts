@@ -11,14 +11,14 @@ export interface OutsideWorker {
   readonly can?: readonly string[];
   /** Tasks at once. */
   readonly concurrencyMax: number;
-  /** Only a coding agent has this. It returns why the agent cannot start from the requester's commit. */
+  /** Returns why the agent cannot start from the requester's commit. Only a coding agent has this method. */
   findObstacle?(baseCommit: string | undefined): Promise<string | undefined>;
   work(task: OutsideTask, seat: AgentSeat): Promise<TeamContent>;
   /** Set if the program can answer a ballot. */
   vote?(request: OutsideRequest, seat: AgentSeat): Promise<TeamContent>;
 }
 
-/** What tasks and ballots have in common. */
+/** The fields that tasks and ballots have in common. */
 export interface OutsideRequest extends TaskFolder {
   readonly work: Pick<
     Work,

@@ -44,8 +44,8 @@ export class KindPool {
   #inUse: Version;
   #onTrial: Version | undefined;
   /**
-   * The last activity of the pool's last agent, if it crashed. It is restarted unless it would have been stopped as
-   * idle by now.
+   * The last activity of the pool's last agent, if that agent crashed. The agent is restarted unless it would have
+   * been stopped as idle by now.
    */
   #crashedAtMs: number | undefined;
   /** The version that was rolled back; it is not tried again. */

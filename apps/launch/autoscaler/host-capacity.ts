@@ -18,7 +18,7 @@ export interface HostCapacity extends Pick<MachineResources, 'models' | 'tools'>
   readonly gpu: Measured;
 }
 
-/** What one agent needs. */
+/** The resources that one agent needs. */
 type Demand = Pick<ScalingFile, 'needs'> & { readonly serve: Pick<ScalingFile['serve'], 'cpu' | 'memory'> };
 
 const answerMs = 30_000;
@@ -60,7 +60,7 @@ async function measureGpu(): Promise<Measured | undefined> {
   return cards.length === 0 ? undefined : { total: sum(1), free: sum(2) };
 }
 
-/** What the machine lacks even if nothing else runs on it. */
+/** Lists the models, tools and GPU memory that the machine lacks even if nothing else runs on it. */
 export function listLacking(machine: HostCapacity, needs: ScalingFile['needs']): string[] {
   const { gpuMemory = 0, model = [], tools = [] } = needs ?? {};
   return [

@@ -70,8 +70,8 @@ export interface VersionTally {
 }
 
 /**
- * Significance level for deciding that a new version fails more than the old one. It is small because the test is
- * repeated after every task.
+ * Significance level for deciding that a new version fails more than the old version. The level is small because
+ * the test is repeated after every task.
  */
 const significanceLevel = 0.005;
 /** The failure rate that is tolerated in any version. */

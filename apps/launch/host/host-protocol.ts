@@ -96,7 +96,7 @@ export type HostEvent =
   | { readonly kind: 'started'; readonly names: readonly string[] }
   /** `isActive` if an agent has worked or made an offer since the last of these events. */
   | { readonly kind: 'calls'; readonly counts: CallCounts; readonly isActive?: boolean }
-  /** A limitation, such as an LLM server that is down. It lasts until it comes without `text`. */
+  /** A limitation, such as an LLM server that is down. The limitation lasts until a notice comes without `text`. */
   | { readonly kind: 'notice'; readonly name: string; readonly text: string | undefined }
   /** Shown also with `--quiet`. */
   | { readonly kind: 'warning'; readonly text: string }
@@ -112,10 +112,10 @@ export type Certify = (name: string, did: string) => Promise<readonly Capability
 
 export const eventMark = '\u001eampmesh ';
 
-/** What the host needs from the agents of one kind of file. */
+/** The operations that the host needs from the agents of one kind of file. */
 export interface HostedAgents {
   load(command: HostLoad): Promise<Omit<Loaded, 'kind'>>;
-  /** Calls `onJoined` when all agents can be found. It rejects if they cannot run. */
+  /** Calls `onJoined` when all agents can be found. Rejects if the agents cannot run. */
   start(
     command: HostStart,
     onJoined: (agents: readonly Agent[]) => Promise<void>,

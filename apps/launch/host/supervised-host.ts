@@ -80,7 +80,7 @@ export class SupervisedHost {
     this.process.send(command);
   }
 
-  /** Call it when the grant has changed. */
+  /** Certifies every instance again. Call this when the grant has changed. */
   renewProofs(): void {
     for (const [did, name] of this.#instances) this.#certify(name, did);
   }

@@ -16,11 +16,7 @@ export const addModelAdvice = 'To add an LLM, install Ollama (https://ollama.com
 
 /** No key is sent, and no paid service is tried. */
 export async function findLocalModel(urls = process.env.AMPMESH_MODEL_URLS ?? usualUrls) {
-  const bases = urls
-    .split(',')
-    .map((url) => url.trim().replace(/\/+$/, ''))
-    .filter((url) => url !== '')
-    .map((url) => `${url.includes('://') ? '' : 'http://'}${url}${/\/v\d+$/.test(url) ? '' : '/v1'}`);
+  const bases = urls.split(',').map((url) => url.trim().replace(/\/+$/, '')).filter((url) => url !== '').map((url) => { const addedScheme = url.includes('://') ? '' : 'http://'; const addedVersion = /\/v\d+$/.test(url) ? '' : '/v1'; return `${addedScheme}${url}${addedVersion}`; });
   for (const [url, listed] of bases.map((base) => [base, describeServer({ url: base })] as const)) {
     // Ollama lists hosted models too, which may cost money.
     const name = rankChatModels((await listed)?.models.filter(({ isRemote }) => !isRemote) ?? [])[0]?.name;
@@ -29,7 +25,7 @@ export async function findLocalModel(urls = process.env.AMPMESH_MODEL_URLS ?? us
   return undefined;
 }
 
-/** Without a local model, `auto` becomes `mesh/auto`. `checkAutoModel` then says whether the mesh has one. */
+/** Without a local model, `auto` becomes `mesh/auto`. `checkAutoModel` then says whether the mesh has a model. */
 export async function resolveAutoModel(file: AgentFile): Promise<AgentFile> {
   if (file.model?.url !== autoModel.url) return file;
   return { ...file, model: { ...file.model, url: meshUrl, ...(await findLocalModel()) } };

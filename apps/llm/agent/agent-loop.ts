@@ -319,8 +319,10 @@ export function createAgentLoop(parts: AgentLoopComponents): AgentLoop {
       const source = isError ? undefined : tool?.describeSource?.(Object(call.input));
       const number = source && thought.cite?.({ ...source, text: shown });
       if (!isError && !thought.tools?.includes(tool!)) thought.onOwnResult?.(text);
-      results.push(
-        `${isError === true ? 'Error: ' : ''}${shown}${number ? `\n(Cite this result as [${number}].)` : ''}`,
+      const errorPrefix = isError === true ? 'Error: ' : '';
+const citationHint = number ? `\n(Cite this result as [${number}].)` : '';
+results.push(
+        `${errorPrefix}${shown}${citationHint}`,
       );
       journal.save(key, progress);
       await callContext.onStep?.(

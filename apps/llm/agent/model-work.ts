@@ -163,7 +163,7 @@ function callContextFor(work: Work, onNote: ModelAgentInit['onNote']): CallConte
   };
 }
 
-/** Reports the work's LLM calls to the requester's account, if it has one. */
+/** Reports the work's LLM calls to the requester's account, if the requester has an account. */
 function thinkFor<Value>(
   agent: Agent,
   account: AccountAddress | undefined,

@@ -27,7 +27,7 @@ export interface ModelRequest {
   readonly seed?: number;
   /** Set in a private job: the only servers of shared models that may read the request. */
   readonly readers?: readonly string[] | undefined;
-  /** For a shared model: who pays, what the call may use, and whether it lets others go first. */
+  /** For a shared model: who pays, what the call may use, and whether the call lets other calls go first. */
   readonly terms?: CallTerms | undefined;
   /** Receives the answer as it is streamed. */
   readonly onText?: (piece: string) => void;
@@ -82,7 +82,7 @@ export interface ModelAnswer {
   readonly isCutOff?: boolean;
   /** The server cut the prompt, so it was sent again with less of its material. */
   readonly isShortened?: boolean;
-  /** For a shared model: the machine that ran it, and both together in words. */
+  /** For a shared model: the machine that ran the model. `writtenBy` names the model and the machine in words. */
   readonly machine?: string | undefined;
   readonly writtenBy?: string | undefined;
   /** That of the shared model and the server that answered, which may not be the first choice. */
@@ -97,7 +97,7 @@ export interface ModelAnswer {
  */
 export interface Model {
   (request: ModelRequest): Promise<ModelAnswer>;
-  /** The context window that the server really runs with, in tokens, if it states one. */
+  /** The context window that the server really runs with, in tokens, if the server states its window. */
   readWindow?(readers?: ModelRequest['readers']): Promise<number | undefined>;
   /** Whether it handles `tools`, `turns` and `history`, as far as its server has shown. */
   canCallTools?(readers?: ModelRequest['readers']): Promise<boolean>;

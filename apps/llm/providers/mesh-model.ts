@@ -81,7 +81,7 @@ export function openMeshModel(choice: ModelChoice, access: () => OpenAiAccess): 
         sharedModelAdvice,
       );
     }
-    // Without a match, the node says what is wrong with the name.
+    // If no model matches, the node says what is wrong with the name.
     const [name = choice.name, ...others] = found.slice(0, 1 + alternativesMax);
     let hasWritten = false;
     const onText = (piece: string) => {
@@ -137,7 +137,8 @@ export function openMeshModel(choice: ModelChoice, access: () => OpenAiAccess): 
       canCallTools: async (readers?: readonly string[]) => {
         const servers = await findBest(readers);
         if (servers.length === 0 || servers.some(({ tools }) => tools === false)) return false;
-        return (await (await open(servers[0]!.name, servers)).canCallTools?.()) ?? true;
+        const bestModel = (await open(servers[0]!.name, servers));
+return (await bestModel.canCallTools?.()) ?? true;
       },
     }),
   };

@@ -155,7 +155,7 @@ export async function openModel(
           ...(shared && { [modelHeaders.checked]: 'stream' }),
           ...(request.terms && toCallHeaders(request.terms)),
         },
-        // Without `execute`: the library hands the calls back instead of making them.
+        // The tools have no `execute`, so the library hands the calls back instead of making them.
         tools: Object.fromEntries(
           tools.map(({ name, description, input }) => [
             name,
@@ -405,7 +405,7 @@ function findCause(
     : classifyRefusal({ ...reply, status });
 }
 
-/** What a shared model's node has booked for a failed call. */
+/** The usage that a shared model's node has booked for a failed call. */
 function readBilled(header: string | undefined): ModelAnswer | undefined {
   const { tokens } = JSON.parse(header ?? '{}');
   return tokens && { text: '', tokenCount: tokens, writtenCount: tokens };

@@ -15,7 +15,7 @@ export function describeModelShare({ models, audience, budget }: ModelServer): s
   return `${countOf(models.length, 'model')} (${names}) ${describeAudience(audience)}; ${limits === '' ? 'no budget' : `budget: ${limits}`}${cache}`;
 }
 
-/** What the owner of a provider's key agrees to. */
+/** Describes the terms that the owner of a provider's key agrees to. */
 export function describeProviderShare({ url, models, audience, budget }: ModelServer): string[] {
   const facts = models.slice(0, namesMax).map(({ name, window, price }) => {
     const cost = price

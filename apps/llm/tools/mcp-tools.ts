@@ -27,7 +27,10 @@ import type { Secrets } from '../agent-file/read-agent-file.ts';
 import { restoreIntegers } from './exact-integers.ts';
 import { type McpSession, openMcpConnection } from './mcp-connection.ts';
 
-/** The SDK probes the revision of its own class in a second process, and that of a subclass in the same one. */
+/**
+ * The SDK probes the protocol revision in a second process if the transport is of its own class, and in the same
+ * process if it is a subclass.
+ */
 class SingleProcessTransport extends StdioClientTransport {}
 
 const linkedMax = { count: 16, bytes: 2 ** 20 };
@@ -164,7 +167,7 @@ export async function openMcpTools(
       const isLate = error instanceof SdkError && error.code === SdkErrorCode.RequestTimeout;
       const status = error instanceof SdkHttpError ? error.status : undefined;
       const isRefused = error instanceof ProtocolError || (status !== undefined && status < 500);
-      // Only the session is replaced: the calls of others go on.
+      // Only the session is replaced: the other running calls go on.
       const isSessionLost = status !== 429 && !(error instanceof ProtocolError) && !isLate && !signal.aborted;
       if (isSessionLost) session?.retire();
       // A restarted server answers an unknown session with 404, and has not run the call (MCP, "Session Management").

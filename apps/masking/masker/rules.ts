@@ -10,7 +10,7 @@ import { findNamedValues, nameTriggers } from './named-values.ts';
 import { findPrivateKeys } from './private-keys.ts';
 
 export interface Rule {
-  /** A line with a match contains one of these texts, in any case. Each has at least three characters. */
+  /** A line with a match contains one of these texts, in any case. Each text has at least three characters. */
   readonly triggers: readonly string[];
   /** Further suspect positions, in ascending order, for a rule that has no such text. */
   readonly suspect?: (text: string) => number[];

@@ -28,7 +28,10 @@ export interface AskAccess extends SourceAccess, Omit<ProvisionalAccess, 'signal
   readonly onProgress?: ((doneCount: number, total: number) => void) | undefined;
 }
 
-/** What became of a request to one source. It has either a `reply` or a `gap`, or neither if the source has no such data. */
+/**
+ * The outcome of a request to one source. It has either a `reply` or a `gap`, or neither if the source has no such
+ * data.
+ */
 export interface Outcome<Reply = { readonly coverage: Coverage }> {
   readonly from: SourceName & { readonly id: string };
   readonly reply?: Reply | undefined;

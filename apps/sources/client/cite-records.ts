@@ -20,7 +20,7 @@ export function groupRecords(records: readonly SourceRecord[]): SourceRecord[][]
   return [...Map.groupBy(records, keyOf).values()];
 }
 
-/** One source for several records of one file. Its place says so if they are only a part of those that match. */
+/** Cites several records of one file as one source. The citation's place says so if more records match. */
 export function citeRecords(
   { name, owner }: Pick<SourceAnswer, 'name' | 'owner'>,
   records: readonly FoldedRecord[],

@@ -18,7 +18,7 @@ export interface Part extends Outcome<OperationReply<'query'>> {
   readonly bytesMax: number;
 }
 
-/** What all rounds of one request share. */
+/** The context that all rounds of one request share. */
 export interface QueryRun {
   readonly agent: Agent;
   readonly access: AskAccess;
@@ -54,8 +54,8 @@ export const describeLimit = ({ bytesMax }: Part) =>
   `${countOf(queryLimits.rowsMax, 'row')} or ${Math.floor(bytesMax / 1_024)} KiB`;
 
 /**
- * Returns the parts of each query. All get an equal share of the bytes. Those that it cuts are asked again, and share
- * what the others have left.
+ * Returns the parts of each query. All sources first get an equal share of the bytes. Sources whose part was cut
+ * are asked again, and share the bytes that the other sources have left.
  */
 export async function collectParts(run: QueryRun, queries: readonly PartQuery[]): Promise<Part[][]> {
   const shareOf = (bytes: number, count: number) =>

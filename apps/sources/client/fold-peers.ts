@@ -24,7 +24,7 @@ const rangesMax = 12;
 
 /** Returns every answer, the machines with the best findings first among their peers. */
 export function foldPeers(answers: readonly SourceAnswer[]): SourceAnswer[] {
-  // What a private source has must not show in the counts of one with other readers.
+  // The data of a private source must not show in the counts of a source with other readers.
   const groups = Map.groupBy(answers, (answer) => {
     const key = answer.placement?.peerKey;
     const { privateOwner, rule } = answer;
@@ -40,7 +40,7 @@ function foldGroup(peers: readonly SourceAnswer[]): SourceAnswer[] {
 
   const kinds = listKinds(peers);
 
-  // The hits of one identifier must not displace those of another.
+  // The hits of one identifier must not displace the hits of another identifier.
   for (const findings of Map.groupBy(
     rankFindings([...kinds.values()].flatMap(splitVariants)),
     (finding) => exampleOf(finding).identifier,

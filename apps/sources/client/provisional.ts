@@ -8,7 +8,10 @@ import type { Gap, MeshCoverage } from '../../../protocol/sources/index.ts';
 import type { SelectedSource } from './select-sources.ts';
 
 export interface ProvisionalAccess {
-  /** Gets at most one result before the final one. Its gaps name the machines that are still awaited. */
+  /**
+   * Gets at most one result before the final result. The gaps of this early result name the machines that are still
+   * awaited.
+   */
   readonly onProvisional?: ((result: { readonly coverage: MeshCoverage }) => void) | undefined;
   /** Set in the first run. */
   readonly onOnlySuspects?: ((machines: ReadonlySet<string>) => void) | undefined;

@@ -30,9 +30,9 @@ export interface Review {
   readonly waitingColumns: ColumnName[];
   /** These columns are masked besides the waiting columns. */
   readonly maskedColumns: ColumnName[];
-  /** New files that are served because they repeat an agreed one. */
+  /** New files that are served because they repeat a file that the owner agreed to. */
   readonly laterExports: string[];
-  /** What the verdicts rest on. */
+  /** The file shapes that the verdicts rest on. */
   readonly shapes: FileShape[];
 }
 

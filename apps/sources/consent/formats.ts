@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs';
 import { basename } from 'node:path';
 import { backupName, withoutRotation } from '../../masking/rotations.ts';
 
-/** Each is the minor version of a release. The formats of `first` need only their inclusions. */
+/** Each level is the minor version of a release. The formats of `first` need only their inclusions. */
 export const formatLevels = { first: 7, wholeHistory: 8, current: 9 } as const;
 
 export interface ReadableFile {

@@ -16,7 +16,7 @@ import type { FileShape, TableShape } from './judge-tables.ts';
 
 const proseOrCode =
   /\.(?:mdx?|markdown|rst|org|adoc|tex|svg|[cm]?[jt]sx?|s?css|py|go|rs|rb|php|java|kt|cs|[ch]|[ch]pp|sh|journal)$/i;
-/** Only a costly extraction shows their text, and it may lose the form of a table. */
+/** Files whose text only a costly extraction shows. The extraction may also lose the form of a table. */
 const opaqueName =
   /\.(?:rtf|pdf|docx?|odt|pptx?|odp|epub|eml|msg|mbox|mht|mhtml|zip|png|jpe?g|gif|tiff?|webp|bmp)$/i;
 const dumpStart =

@@ -13,7 +13,7 @@ import { hasTables } from './read-shape.ts';
 
 type Request = SourceRequest | OperationRequest;
 
-/** A query reports only the waiting columns that it uses, when it loads them. */
+/** A query reports only the waiting columns that it uses, and does so when it loads them. */
 export function restrictColumns(
   listing: Listing,
   request: Request,

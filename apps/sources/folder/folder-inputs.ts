@@ -40,7 +40,7 @@ export function openFolderInputs(init: FolderInputsInit) {
   }
 
   return {
-    /** Call it when the share's rules may have changed. */
+    /** Drops the cached inputs. Call this when the share's rules may have changed. */
     forget(): void {
       known = undefined;
     },

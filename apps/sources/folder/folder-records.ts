@@ -160,7 +160,7 @@ export function openFolderRecords(
 
   async function listRecords(request: SourceRequest, { path, skipsIndexed, deadlineAtMs }: ShareScope) {
     const identifiers = request.kind === 'lookup' ? (request.identifiers ?? []) : undefined;
-    // Without a window, the index finds the words of a file that it has.
+    // Without a time window, the index finds the words of a file that is indexed.
     const isByWords =
       request.kind === 'match' && request.text !== '' && (request.since ?? request.until) === undefined;
     const words = isByWords ? createWordMatcher(request.text ?? '').prefixes : undefined;
@@ -248,7 +248,7 @@ export function openFolderRecords(
     listNames: () => files.map(({ file }) => file),
     findInput: (file: string) => current.list(file).inputs.find((input) => input.file === file),
     listMasked: masked.listFiles,
-    /** What a search hit says about a log, as it does about a document. */
+    /** The title, version and passage count that a search hit gives for a log, as it does for a document. */
     describeLog(file: string) {
       const log = listLogs().find((classifiedFile) => classifiedFile.file === file);
       const info = log && lstatSync(log.path, { throwIfNoEntry: false });

@@ -7,10 +7,13 @@ import { withLines } from '../scan/open-lines.ts';
 const proseName = /\.(?:mdx?|markdown|te?xt|rst|org|adoc|ipynb)$/i;
 /** About 1 MB. Each read masks the whole file. */
 const passagesMax = 2_000;
-/** What a reply allows for one passage. */
+/** The most characters that a reply allows for one passage. */
 const charsMax = 8_000;
 
-/** A passage gets the lines up to the next one. It gets none if they are too long, as in minified code. */
+/**
+ * A passage gets the numbered lines up to the next passage. It gets no lines if they are too long, as in minified
+ * code.
+ */
 export async function numberLines(input: Input | undefined, passages: readonly Excerpt[], init: MaskInit) {
   const hasLines = passages.length <= passagesMax && passages.every(({ line }) => line !== undefined);
   if (input?.kind !== 'text' || proseName.test(input.file) || !hasLines) return undefined;
@@ -19,7 +22,8 @@ export async function numberLines(input: Input | undefined, passages: readonly E
   const lines = blocks?.flat().map((text, at) => `${at + 1}: ${text}`) ?? [];
   return passages.map(({ line }, at) => {
     const nextLine = passages[at + 1]?.line ?? Infinity;
-    const text = lines.slice(at === 0 ? 0 : line! - 1, nextLine - 1).join('\n');
+    const firstIndex = at === 0 ? 0 : line! - 1;
+const text = lines.slice(firstIndex, nextLine - 1).join('\n');
     return text === '' || text.length > charsMax ? undefined : text;
   });
 }

@@ -25,7 +25,10 @@ import { weighQuestion } from './weigh-question.ts';
 export interface Start {
   readonly find: Find;
   readonly strength: number;
-  /** The start counts only if it leads to something: it matches weakly, or the team has it anyway. */
+  /**
+   * The start counts only if it leads to something. That is the case if it matches weakly, or the team has it
+   * anyway.
+   */
   readonly isTentative: boolean;
   /** If the start leads to nothing, it is still shown, as an aside. */
   readonly isNearest?: boolean;
@@ -109,7 +112,8 @@ export async function findStarts(sources: JobSources, question: string, first: F
     .filter((candidate) => candidate.cover >= coverMinOf(candidate))
     .sort((a, b) => b.cover - a.cover);
 
-  // A private text must not displace an open one. Documents ignore the window, so they displace no record in one.
+  // A private text must not displace an open text. Documents ignore the time window, so they displace no record inside
+  // a window.
   const isTimed = ({ record }: Candidate) => record !== undefined && hasBound(sources.window);
   const leagues = Map.groupBy(
     ranked,

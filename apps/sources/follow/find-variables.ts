@@ -9,10 +9,10 @@ import type { JobSources } from './open-sources.ts';
 const templateRatioMin = 3;
 /** For each owner. Each costs a scan of its logs. */
 const templatesMax = 3;
-/** The character before a field, and those after it: `=x`, `"x"`, `(x)`, `[x]`, `/x/` and `x[12]`. */
+/** The character before a field, and the characters after it: `=x`, `"x"`, `(x)`, `[x]`, `/x/` and `x[12]`. */
 const fieldDelimiters = /^(?:=|(["'])\1(?!:)|\(\)|\[\]|\/\/| \[\d)/;
 
-/** Returns those of the words that are a variable in one of the answers. */
+/** Returns the words that are a variable in one of the answers. */
 export async function findVariables(
   sources: Pick<JobSources, 'askAgain'>,
   words: readonly string[],

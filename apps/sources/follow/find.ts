@@ -95,13 +95,17 @@ export function findInRecords(answer: SourceAnswer, records: readonly SourceReco
   };
 }
 
-/** Of many records of one kind, only what they share leads on. Code and the lines of a commit lead nowhere. */
+/**
+ * If there are many records of one kind, only their common text gives clues. Code and the lines of a commit give no
+ * clues.
+ */
 function listOwnClues(record: SourceRecord, all: readonly SourceRecord[], question: Terms): Clue[] {
   const { text, isLog, place, at, count = 0, identifier = '' } = record;
   if (place === 'definition' || (/:\d+$/.test(identifier) && text.startsWith(identifier))) return [];
 
   const isLone = (record.count ?? all.length) <= shownMax.alike && record.change === undefined;
-  const freeText = isLone ? listFreeText(text, isLog || isCommit(text) ? 'line' : 'row', question) : [];
+  const textKind = isLog || isCommit(text) ? 'line' : 'row';
+const freeText = isLone ? listFreeText(text, textKind, question) : [];
   if (isCommit(text)) return [...listClues(subjectOf(text), 'record'), ...freeText];
 
   const clues = [...listClues(text, isLog ? 'log' : 'record'), ...freeText];
@@ -112,7 +116,7 @@ function listOwnClues(record: SourceRecord, all: readonly SourceRecord[], questi
 
   const alike = isLog ? all.filter((other) => foldRecord(other) === foldRecord(record)) : all;
   if (alike.length <= shownMax.alike || record.change !== undefined) return clues;
-  // The last of the similar records stands for the others, if they are failures.
+  // The last of the similar records stands for the other records, if these are failures.
   if (record === all.at(-1) && failureMark.test(text)) return clues;
   return clues.filter((clue) => alike.every((other) => other.text.includes(clue.text)));
 }

@@ -15,11 +15,11 @@ import type { JobSources } from './open-sources.ts';
 
 export interface Followed {
   readonly facts: readonly PooledFact[];
-  /** The passages that match weakly, if none matches well. They count if they lead to a holder. */
+  /** The passages that match weakly, if no passage matches well. These passages count if they lead to a holder. */
   readonly weakPassages: readonly Evidence[];
   readonly sources: JobSources;
   readonly search: SourceSearch;
-  /** What was checked so far, as a job with these facts and private owners may know it. */
+  /** Describes the checks so far, as far as a job with these facts and private owners may know of them. */
   describe(facts: readonly PooledFact[], inJob: readonly PrivateOwner[]): Checked | undefined;
 }
 
@@ -44,9 +44,7 @@ export async function followSources(
   const starts = all.slice(0, factsMax.total);
   for (const { find, strength } of starts) {
     // A plain lookup should not ask the same folders for the same names twice.
-    const isSettled = ({ text, kind }: Clue) =>
-      (kind === 'phrase' || (first.isAnswered && kind !== 'identifier' && !/[./]/.test(text))) &&
-      first.linked?.every((linked) => linked === find.fact.text || !hasWhole(linked, text));
+    const isSettled = ({ text, kind }: Clue) => { const isPlainName = kind !== 'identifier' && !/[./]/.test(text); const maySettle = kind === 'phrase' || (first.isAnswered && isPlainName); return maySettle && first.linked?.every((linked) => linked === find.fact.text || !hasWhole(linked, text)); };
     const clues = sources.hasRecords ? find.clues : find.clues.filter((clue) => !isSettled(clue));
     search.addSeed({ ...find, clues }, strength);
   }
@@ -130,9 +128,9 @@ export async function followSources(
 }
 
 /**
- * Texts share much wording by chance, so a guess counts only if it leads to something sure. One that follows a sure fact,
- * continues a chain of notes, or shares several words with the nearest match is kept as an aside. A small LLM gets no
- * asides, and none is confined.
+ * Texts share much wording by chance, so a guess counts only if it leads to something sure. A guess that follows a
+ * sure fact, continues a chain of notes, or shares several words with the nearest match is kept as an aside. A
+ * small LLM gets no asides, and no aside is confined.
  */
 function discardGuesses(
   facts: readonly PooledFact[],

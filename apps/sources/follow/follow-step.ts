@@ -165,7 +165,7 @@ export function createSourceSearch(sources: JobSources, questionText: string) {
       const names = await sources.nameClosed(label);
       for (const { from } of own) closed.set(facts[from]!.text, names);
 
-      // What a private source has must not decide what an open job shows, not even as a count.
+      // The data of a private source must not decide what an open job shows, not even as a count.
       const open = answers.filter(
         (answer) => label.some(({ agent }) => agent === answer.owner) || !sources.isConfined(answer),
       );

@@ -97,7 +97,7 @@ function locate({ placement }: Origin): NamedSource['peer'] {
   return peer ?? (machine.labels.length > 0 ? { source, machine: machine.name } : undefined);
 }
 
-/** The first lines, and one that counts the rest. */
+/** Returns the first lines, and a last line that counts the rest. */
 export function limitLines(lines: readonly string[], countMax = listedMax): string[] {
   const shown = lines.slice(0, countMax).map((line) => oneLine(line, 500));
   return lines.length > countMax ? [...shown, `and ${lines.length - countMax} more`] : shown;

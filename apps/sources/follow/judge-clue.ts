@@ -103,7 +103,7 @@ export function selectRelated(
   );
 }
 
-/** Returns those records of one file to which the clue leads. `isValue` says that a phrase has proved to be one. */
+/** Returns the records of one file to which the clue leads. `isValue` says that a phrase has proved to be a value. */
 export function selectRecords(
   { text, kind, isValue }: Clue & { readonly isValue: boolean },
   parent: Find,

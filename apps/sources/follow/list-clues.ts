@@ -57,7 +57,7 @@ export function listClues(text: string, origin: 'log' | 'record' | 'row' | 'pass
     .filter((address) => !ownAddress.test(address))
     .sort((a, b) => b.length - a.length);
   const frames = listFrames(text);
-  // The other names in a stack trace are those of its callers.
+  // The other names in a stack trace belong to the calling functions.
   const compounds = listCompounds(frames.length > 0 ? subjectOf(text) : text, origin === 'log');
   const cells = origin === 'row' ? text.split(/[,;\t|\n"]/).map((cell) => cell.trim()) : listValues(text);
   const values = [...cells.filter(isName), ...(origin === 'log' ? [] : (text.match(shortNumber) ?? []))];
@@ -104,7 +104,10 @@ function listCompounds(text: string, isLog: boolean): readonly string[] {
   );
 }
 
-/** A short text's uncommon words, and then its longer phrases without stop words. Each has a word that the question lacks. */
+/**
+ * A short text's uncommon words, and then its longer phrases without stop words. Each clue has a word that the
+ * question lacks.
+ */
 export function listPhrases(text: string, question: Terms): Clue[] {
   if (text.length > noteCharsMax || isLeaf(text)) return [];
   // Headings are left out. A token is a word, which may be joined like `api.example/v1`, or any other

@@ -77,7 +77,7 @@ export async function openSources(agent: Agent, access: SourceAccess, window: Ti
     return [...reachable].filter((source) => !hostsOf(source).every((did) => admitted.has(did)));
   }
 
-  /** `label` is that of the request's clues. */
+  /** `label` is the label of the request's clues. */
   async function ask(wanted: Omit<SourceRequest, keyof TimeWindow>, isForRecords = false, label: Label = []) {
     const closed = new Set(await listClosed(label));
     const request = { ...wanted, ...window };

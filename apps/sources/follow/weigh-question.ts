@@ -21,7 +21,10 @@ function readStems(text: string): ReadonlySet<string> {
   return new Set([...new Set(listWords(`${text} ${split}`))].map((word) => stem(word)));
 }
 
-/** A word weighs less the more of `texts` have it. They must be open, because the weights shape open answers. */
+/**
+ * A word weighs less the more of `texts` contain it. The texts must be open, because the weights shape open
+ * answers.
+ */
 export function weighQuestion(question: string, texts: readonly string[]) {
   const known = new Map<string, ReadonlySet<string>>();
   function listStems(text: string): ReadonlySet<string> {

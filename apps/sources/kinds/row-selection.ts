@@ -10,7 +10,7 @@ export interface Comparison {
 export interface RowSelection {
   /** A row is needed if it passes all comparisons of any of these lists. */
   readonly anyOf: readonly (readonly Comparison[])[];
-  /** Only the first of those rows are needed. */
+  /** Only the first of the selected rows are needed. */
   readonly first?: {
     readonly count: number;
     readonly keys: readonly {
@@ -19,6 +19,6 @@ export interface RowSelection {
       readonly hasNullsFirst: boolean;
     }[];
   };
-  /** The query cannot tell those rows apart, so one of them and their number are enough. */
+  /** The query cannot tell the selected rows apart, so one of them and their number are enough. */
   readonly needsOnlyCount?: boolean;
 }

@@ -91,9 +91,9 @@ export async function locatePositions(
       .get(file.inode)
       ?.find(({ head }) => head[0] === 0 || heads.get(file)!.includes(head[1]));
     if (own === undefined || own.isCopy) return;
-    // A log that has waited for its turn must not take the position of one that begins alike.
+    // A log that has waited for its turn must not take the position of another log with the same beginning.
     const isUnread = own.offset === 0 && own.head[0] > 0;
-    if (isUnread || (own.offset > 0 && (await liesIn(file, own)))) claim(file, own);
+    const isPositionInFile = own.offset > 0 && (await liesIn(file, own)); if (isUnread || isPositionInFile) claim(file, own);
   });
   const others = files.filter(({ start, error }) => (start ?? error) === undefined);
   if (others.length === 0) return listLost();
@@ -183,7 +183,10 @@ async function liesIn({ input }: LogFile, { offset, tail }: Position): Promise<b
   return (await withLines(input, {}, readTail)) === tail;
 }
 
-/** An edit moves the last lines that were read. If it has changed those too, only their time is left to go by. */
+/**
+ * An edit moves the last lines that were read. If the edit has also changed these lines, only their time is left to
+ * go by.
+ */
 function findAfterEdit({ input }: LogFile, last: Position, isLost: boolean): Promise<Position | undefined> {
   const moved = { ...last, stamp: undefined };
   return withLines(input, {}, async ({ text, format, readBlocks }) => {

@@ -2,7 +2,7 @@
 import { basename, dirname, join } from 'node:path/posix';
 import { packedName, toCurrentLog, withoutRotation } from '../../masking/rotations.ts';
 
-/** What a rotation, a backup or an editor appends. */
+/** The endings that a rotation, a backup or an editor appends to a file's name. */
 const addedEnding = /(?:\.\d+|[-_.]\d{4}-?\d\d-?\d\d[-_\dT]*|\.(?:bak|backup|old|orig|save)|~)$/i;
 /** `worker.1.log` may be a log of its own. */
 const innerNumber = /\.\d{1,7}\.[a-z]+$/i;
@@ -16,7 +16,10 @@ export function isNamedAfter(file: string, log: string): boolean {
   return withoutRotation(name) === original;
 }
 
-/** The log of which `file` is a rotation or a backup, or else its own name. `files` are those of its share. */
+/**
+ * The log of which `file` is a rotation or a backup, or else the name of `file` itself. `files` are all files of
+ * the share.
+ */
 export function findOrigin(file: string, files: ReadonlySet<string>): string {
   const unpacked = file.replace(packedName, '');
   let stem = unpacked;

@@ -6,7 +6,7 @@ import { type Input, kindOf } from '../kinds/index.ts';
 export interface Order<Request> extends MaskInit {
   readonly request: Request;
   readonly inputs: readonly Input[];
-  /** What the share could not list. */
+  /** The gaps for anything that the share could not list. */
   readonly gaps?: readonly Gap[] | undefined;
   /** The columns that are masked until their owner consents, as `table.column`. */
   readonly waitingColumns?: readonly string[] | undefined;
@@ -14,7 +14,7 @@ export interface Order<Request> extends MaskInit {
   readonly unreadTables?: ReadonlyMap<string, readonly Gap[]> | undefined;
   /** The owner has consented to queries. */
   readonly allowsQueries?: boolean | undefined;
-  /** Unix ms. What is unread by then is named in the coverage. */
+  /** The deadline in Unix ms. The coverage names everything that is unread by then. */
   readonly deadlineAtMs: number;
 }
 

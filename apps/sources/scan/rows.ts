@@ -45,7 +45,7 @@ export function toForeignKeys(
     : Object.fromEntries(declared.filter(([, table]) => isShared(table)));
 }
 
-/** The column to which a window applies, and after it those that say when a row was edited. */
+/** The column to which a time window applies, followed by the columns that say when a row was edited. */
 export function chooseTimeColumns<Column extends { readonly name: string }>(
   timed: readonly Column[],
 ): Column[] {

@@ -29,7 +29,7 @@ interface Job extends PromiseWithResolvers<unknown> {
 interface Thread {
   readonly worker: Worker;
   isReady?: boolean;
-  /** The thread holds abandoned orders, so it takes no new ones. */
+  /** The thread holds abandoned orders, so it takes no new orders. */
   isRetired?: boolean;
   turn?: { readonly job: Job; readonly timers: NodeJS.Timeout[]; isSlow?: boolean } | undefined;
 }

@@ -13,7 +13,7 @@ export interface Entry
   readonly values?: ReadonlyMap<string, number> | undefined;
   /** The record's short text cells, which say what the numbers measure. */
   readonly labels?: string | undefined;
-  /** In a lookup, it is what this identifier names, and so ranks above the records that mention it. */
+  /** In a lookup, the entry defines this identifier, and so ranks above the records that only mention it. */
   readonly defines?: string;
   /** In a lookup, it is a sample of this many entries, of which the others were not read. */
   readonly sampledCount?: number | undefined;

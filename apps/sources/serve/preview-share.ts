@@ -1,4 +1,7 @@
-/** What readers would get from a share. It asks the share's own exit, so it cannot differ from what is served. */
+/**
+ * A preview of the data that readers would get from a share. The preview asks the share's own exit, so it cannot
+ * differ from what is served.
+ */
 import { randomBytes } from 'node:crypto';
 import { reasonOf } from '../../../client/internal.ts';
 import { oneLine } from '../../../protocol/models/fence.ts';
@@ -37,7 +40,7 @@ export interface RecordsPreview {
   readonly history?:
     | { readonly commitCount: number; readonly findings: readonly HistoryFinding[] }
     | undefined;
-  /** What the preview has not read. */
+  /** The data that the preview has not read. */
   readonly gaps: readonly string[];
 }
 

@@ -113,7 +113,8 @@ async function cacheFile(input: Input, listKey: string, context: QueryContext): 
     // Masking and storing cost most, so read the times first, and skip both if the block is not wanted.
     const unmasked = toTimed(decodeLines(block.bytes).replace(/\n$/, '').split('\n'));
     if (!isWanted({ facts: [unmasked.facts] }, context)) return [unmasked.facts];
-    return store(needsMasking ? toTimed(await lines.mask(block)) : unmasked);
+    const timedLines = needsMasking ? toTimed(await lines.mask(block)) : unmasked;
+return store(timedLines);
   }
 
   await withLines(input, order, async (lines) => {

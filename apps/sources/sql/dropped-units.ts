@@ -16,7 +16,7 @@ export async function reportDroppedUnits(from: string, { db, names, gaps }: Quer
 
   for (const field of names.numericFields) {
     const name = quoteText(field.split('.').at(-1)!);
-    // Only large values have separators, so a sample would miss them.
+    // Only large values have separators, so a sample would miss these values.
     const pattern = String.raw`'\b' || regexp_escape(${name}) || ${quoteText(misreadValue)}`;
     const misread = await db.runAndReadAll(`
       SELECT regexp_extract(text, ${pattern}, 1) || regexp_extract(text, ${pattern}, 2)

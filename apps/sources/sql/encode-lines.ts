@@ -10,7 +10,7 @@ const newline = 0x0a;
  * These characters would end a field or a row, so they become their symbols among Unicode's Control Pictures.
  */
 const reserved = ['\0', '\r', '\x1f'];
-/** Three numbers, those of a request, and the separators. */
+/** The most bytes beside a line's text: three numbers, the numbers of a request, and the separators. */
 const overheadBytesMax = 128;
 const noRequest = createRequest();
 

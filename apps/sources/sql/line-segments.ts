@@ -17,7 +17,7 @@ import { encodeLines, separator } from './encode-lines.ts';
 import type { SegmentCache } from './segment-cache.ts';
 import { fullShape, type SegmentShape } from './segment-shape.ts';
 
-/** What is known about consecutive lines of one file. */
+/** The facts about consecutive lines of one file. */
 export interface LineFacts extends TimeWindow, Readonly<RequestCounts> {
   readonly file: string;
   /** The number and the time of the last line, from which the next lines continue. */
@@ -47,7 +47,7 @@ export const lineColumns = {
   ...requestColumns,
 };
 
-/** A line without a time inherits that of the line before it. */
+/** A line without a time inherits the time of the previous line. */
 export function addTimes(
   input: Input,
   texts: readonly string[],

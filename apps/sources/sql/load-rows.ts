@@ -40,7 +40,7 @@ interface TableFacts extends TimeWindow {
   readonly timeColumn: string | undefined;
   readonly untimedCount: number;
   readonly maskedColumns: readonly string[];
-  /** Those in which a whole value is masked. The cache of an earlier release lacks it. */
+  /** The columns in which a whole value is masked. The cache of an earlier release lacks this field. */
   readonly hiddenColumns?: readonly string[];
   readonly gaps: readonly TableGap[];
 }

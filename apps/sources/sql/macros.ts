@@ -11,7 +11,7 @@ function ofValueOrField(body: string): string {
   return `(raw_value) AS ${apply('raw_value::VARCHAR')}, (line_text, key_name) AS ${apply(whole)}`;
 }
 
-/** By name. A macro may use those before it. */
+/** The SQL macros, by name. A macro may use the macros before it. */
 export const macros: Readonly<Record<string, string>> = {
   /** The value of `name=value`, `name="a value"` or a JSON field. A dotted name leads into nested JSON. */
   field: String.raw`(line_text, key_name) AS coalesce(

@@ -53,7 +53,10 @@ export async function mergeParts(
   return { ...(await runLocked(db, sql, { files: [], bytesMax: queryLimits.totalBytesMax, gaps })), gaps };
 }
 
-/** Gives a column without values the type of one that has some. Returns a notice wherever text meets another type. */
+/**
+ * Gives a column without values the type of a column of the same name that has values. Returns a notice wherever
+ * text meets another type.
+ */
 function settleTypes(table: string, parts: readonly Rows[], { usesColumn }: SqlNames): Gap[] {
   const all = parts.flatMap(({ columns, rows }) =>
     columns.map((column, at) => ({ column, hasValues: rows.some((row) => row[at] !== null) })),

@@ -31,7 +31,7 @@ export interface QueryContext {
   readonly files: string[];
   readonly read: ReadPart[];
   readonly gaps: Gap[];
-  /** What is unusual about the columns that the query names. It may explain an error. */
+  /** Unusual facts about the columns that the query names. They may explain an error. */
   readonly hints: string[];
   /** By input, table and id. */
   readonly identities: Map<string, TableIdentity & { table: string }>;

@@ -74,7 +74,7 @@ export async function selectUncopied([input]: readonly Input[], context: QueryCo
   return `line NOT IN (SELECT unnest(string_split('${lines}', ','))::BIGINT)`;
 }
 
-/** What follows the time, the host and the program. */
+/** The message of a log line, which follows the time, the host and the program. */
 const toMessage = (line: string) => line.slice(line.indexOf(': ') + 1).trim();
 
 async function findCopied(output: Input, paths: readonly string[], context: QueryContext): Promise<number[]> {

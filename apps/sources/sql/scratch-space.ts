@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 const memoryFolder = '/dev/shm';
 /** A container's has only 64 MiB in all. */
 const freeBytesMin = { disk: 256 * 2 ** 20, memory: 8 * 2 ** 20 } as const;
-/** What one query may store there. */
+/** The most bytes that one query may store in a scratch folder in memory. */
 export const memoryBytesMax = 256 * 2 ** 20;
 
 export const isInMemory = (folder: string) => `${folder}/`.startsWith(`${memoryFolder}/`);
@@ -15,7 +15,8 @@ export function hasRoom(folder: string): boolean {
   if (!existsSync(folder)) return false;
   const { bavail, bsize, files, ffree } = statfsSync(folder);
   const hasInodes = files === 0 || ffree > 0;
-  return hasInodes && bavail * bsize >= freeBytesMin[isInMemory(folder) ? 'memory' : 'disk'];
+  const medium = isInMemory(folder) ? 'memory' : 'disk';
+return hasInodes && bavail * bsize >= freeBytesMin[medium];
 }
 
 export const chooseScratchRoot = () =>

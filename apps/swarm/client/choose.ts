@@ -14,7 +14,7 @@ const rankFactor = 0.02;
 /** With this many recent attempts for each improvement, a parent is half as attractive. */
 const stallCount = 40;
 
-/** Prefers the best, and turns to the next ones as attempts on it fail. */
+/** Prefers the best parent, and turns to the next best as attempts on that parent fail. */
 export const chooseParent: ParentRule = (options, random) => {
   const drawn = drawIndex(
     options.map(

@@ -77,10 +77,11 @@ export async function watchSwarms(
   async function look(): Promise<void> {
     try {
       for (const { id, terms } of await listSwarms(agent)) {
-        if (
+        const closesAt = terms.endsAt + (terms.byzantine ? voteWaitMs : 0);
+if (
           problems.includes(terms.problem) &&
           !served.has(id) &&
-          Date.now() < terms.endsAt + (terms.byzantine ? voteWaitMs : 0)
+          Date.now() < closesAt
         ) {
           served.set(id, join(id));
         }

@@ -14,7 +14,7 @@ import { isFar, marginOf, openRuns, scoreOf } from './runs.ts';
 import { type Attempt, isRejected, isTrusted, type SwarmView } from './swarm-view.ts';
 import type { Assignment, Proposal, SwarmProblem, SwarmWorker, Trail } from './types.ts';
 
-/** All that a worker needs of the mesh. */
+/** The operations of the mesh that a worker needs. */
 export interface WorkerPort {
   readonly view: SwarmView;
   readonly agent: { readonly name: string; readonly node: string };
@@ -47,7 +47,7 @@ export const halfLifeAttempts = 16;
 const speedCheckRuns = { usual: 15, doubtful: 4 };
 const stoppedText = 'It was stopped before its end.';
 const unusableMs = 60_000;
-/** What the workers of each member are doing now. */
+/** The current assignments of each member's workers. */
 const assignments = new WeakMap<SwarmView, Set<Assignment>>();
 const noTrail: Trail = { tried: 0, improved: 0 };
 
@@ -228,8 +228,8 @@ export async function makeAttempts(port: WorkerPort, init: WorkerInit): Promise<
   }
 
   /**
-   * Of improvements that were made in parallel, only one becomes the best. The authors of the others merge theirs into it.
-   * A worker waits for the verifiers only if it has nothing else to do.
+   * Of improvements that were made in parallel, only one becomes the best. The authors of the other improvements
+   * merge them into the best. A worker waits for the verifiers only if it has nothing else to do.
    */
   async function mergeGains(isLast: boolean): Promise<void> {
     for (const own of gains) {

@@ -94,9 +94,11 @@ export async function takePart<Result>(
     const { target = Number.NaN, endsAt } = view.terms;
     while (Date.now() < endsAt && !view.ends.has('cancelled') && !view.ends.has('target')) {
       const best = view.best(agent.node);
-      if (
-        view.gain(best.score, target) >= 0 &&
-        (best === view.start || !awaitsVerdict(view, best, await swarm.listMembers()))
+      const reachesTarget = view.gain(best.score, target) >= 0;
+const isTargetConfirmed = reachesTarget &&
+        (best === view.start || !awaitsVerdict(view, best, await swarm.listMembers()));
+if (
+        isTargetConfirmed
       ) {
         await swarm.write({ kind: 'end', reason: 'target' });
       } else {

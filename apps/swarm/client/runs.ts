@@ -113,7 +113,8 @@ function createRuns(view: SwarmView, problem: SwarmProblem) {
   function rescale(level: number, runs: readonly number[], score: number): number {
     if (isOnScale || !mayBeTime(view) || !isFar(view, runs, level)) return score;
     const before = medianOf(runs);
-    return level / before > 0 && score / before > 0 && before !== 0
+    const haveSameSign = level / before > 0 && score / before > 0 && before !== 0;
+return haveSameSign
       ? (level * score) / before
       : level + score - before;
   }

@@ -30,13 +30,13 @@ export class SwarmView {
   readonly start: Attempt;
   /** In the order of their arrival. */
   readonly attempts: Attempt[] = [];
-  /** All that have a score, by their authors' scores, the best first. */
+  /** All attempts that have a score, sorted by the score that their authors claim, the best first. */
   readonly byClaim: Attempt[] = [];
   /** The verified and the local attempts, the best first. */
   readonly records: Attempt[] = [];
   readonly members = new Map<string, EntryOf<'member'> & Origin>();
   readonly ends = new Set<EntryOf<'end'>['reason']>();
-  /** Without merges. Like `spent`, it leaves out the searches that this one continues. */
+  /** The number of attempts, without merges. Like `spent`, it leaves out the searches that this one continues. */
   attemptCount = 0;
   spent: Spending = {};
   readonly #byId = new Map<string, Attempt>();
@@ -68,7 +68,7 @@ export class SwarmView {
   has = (id: string) => this.#seen.has(id);
   find = (id: string) => this.#byId.get(id);
   bidsOn = (id: string): readonly Origin[] => this.#bids.get(id) ?? [];
-  /** Also those that do not count. */
+  /** All verdicts on an attempt, including verdicts that do not count. */
   verdictsOn = (id: string): readonly Verdict[] => this.#verdicts.get(id) ?? [];
   countFalseReports = (author: string) => this.#falseCounts.get(author) ?? 0;
   /** Positive if `score` is better than `other`. */
@@ -78,7 +78,8 @@ export class SwarmView {
   beats = (score: number, other: number): boolean => {
     const { minGain, minGainShare, target = Number.NaN } = this.terms;
     const isWhole = Number.isInteger(score) && Number.isInteger(other);
-    const least = minGain ?? (minGainShare ?? (isWhole ? 0 : defaultGainShare)) * Math.abs(other);
+    const gainShare = (minGainShare ?? (isWhole ? 0 : defaultGainShare));
+const least = minGain ?? gainShare * Math.abs(other);
     const gain = this.gain(score, other);
     // The factor lets 0.3 - 0.2 count as 0.1.
     const isEnough = gain > 0 && gain >= least * (1 - 1e-9);

@@ -31,7 +31,7 @@ export interface Proposal<Candidate = unknown> {
   /** Why there is no candidate. */
   readonly failure?: string | undefined;
   readonly idea?: string | undefined;
-  /** What later workers should know. */
+  /** A lesson that later workers should know. */
   readonly lesson?: string | undefined;
   /** The ids of further attempts that it builds on. */
   readonly parents?: readonly string[];
@@ -39,7 +39,10 @@ export interface Proposal<Candidate = unknown> {
   readonly diff?: string;
 }
 
-/** The traces at a parent or a direction. Both fade. */
+/**
+ * How often workers have tried one parent attempt or one direction, and how often that paid off. Both counts decay
+ * over time.
+ */
 export interface Trail {
   /** Attempts that are running or have run. */
   readonly tried: number;
@@ -66,7 +69,7 @@ export interface AttemptContext<Candidate = unknown, Data = unknown> {
   readonly ownBest: Attempt<Candidate> | undefined;
   /** The best attempts, the best first. Unless verified, their candidates and scores are only their authors' word. */
   readonly best: readonly Attempt<Candidate>[];
-  /** Recent attempts, including failures. Those with the same parent or direction come first. */
+  /** Recent attempts, including failures. Attempts with the same parent or direction come first. */
   readonly related: readonly Attempt<Candidate>[];
   /** One of the worker's `directions`, chosen by the traces. */
   readonly direction: string | undefined;

@@ -21,7 +21,7 @@ const disputedVerifierCount = 5;
 /** After so many, nobody spends time on an author's attempts. */
 const falseReportsMax = 3;
 
-/** The best attempt, and those that claim to beat it. Those of authors with false reports come last. */
+/** The best attempt, and the attempts that claim to beat it. Attempts by authors with false reports come last. */
 export function listContenders(view: SwarmView, node: string): Attempt[] {
   const best = view.best(node);
   const count = view.byClaim.findIndex(({ claimed }) => !view.beats(claimed, best.score));

@@ -90,7 +90,7 @@ function describeAssignment({ strategy, source, isPlateau }: Assignment) {
   ];
 }
 
-/** What other agents wrote is labelled, so that it reaches the LLM as data. */
+/** Text that other agents wrote is labelled, so that it reaches the LLM as data. */
 export function describeTask(task: EditTask) {
   const { swarm, terms, protect, parent, best, related, trails, limitMs, assignment } = task;
   const { view } = swarm;

@@ -218,7 +218,7 @@ export function editWithLlm(builder: Builder): Editor {
       return summary ?? { idea: said };
     } catch (error) {
       if (!(error instanceof AmpError)) throw error;
-      // What is left of the budget does not pay for another call.
+      // The remainder of the budget does not pay for another call.
       if (error.facts.isAskers === true) {
         await swarm.write({ kind: 'end', reason: 'budget' });
       } else if (

@@ -11,7 +11,7 @@ import { findMetric, type ReadScore, readScore } from './read-score.ts';
 import { mayChange, type RepositoryTerms, type Revision } from './repository-terms.ts';
 import type { SearchRepository } from './search-repository.ts';
 
-/** What a member needs to run a search's commands. */
+/** The environment in which a member runs a search's commands. */
 export interface SearchPlace {
   readonly repository: SearchRepository;
   readonly terms: RepositoryTerms;
@@ -53,7 +53,7 @@ export function createScorer(
 ) {
   const { base, scorer, tests, setup, metric, edit, timeout } = terms;
   const copies = new Map<string, WorkingCopy>();
-  /** What the start printed, and its longest time, by command. */
+  /** By command: the output for the start of the search, and the longest time that the start took. */
   const starts = new Map<string, ReadScore & { readonly stdout: string }>();
   const startMs = new Map<string, number>();
   let last: Promise<unknown> = Promise.resolve();

@@ -30,11 +30,11 @@ import {
 import { createScorer, type SearchPlace, throwFailure } from './score-commits.ts';
 import { openSearchRepository, type SearchRepository } from './search-repository.ts';
 
-/** What a machine's owner contributes. */
+/** The resources that a machine's owner contributes. */
 export interface Contribution {
   readonly workspace: WorkspaceSettings;
   readonly gpus?: GpuPool | undefined;
-  /** One for each worker. */
+  /** One editor for each worker. */
   readonly editors: readonly Editor[];
   readonly signal: AbortSignal;
 }

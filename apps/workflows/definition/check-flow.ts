@@ -44,10 +44,10 @@ export class FlowMistakes extends AmpError {
 }
 
 export interface CheckFlowInit {
-  /** Values for `{{name}}`, over those of the flow's own `set`. */
+  /** Values for `{{name}}`, which override the flow's own `set`. */
   readonly set?: Readonly<Record<string, unknown>> | undefined;
   readonly rules?: readonly BindingRules[] | undefined;
-  /** It has been accepted before, so only what keeps it from running is an error. */
+  /** The workflow has been accepted before, so only a problem that keeps it from running is an error. */
   readonly isStored?: boolean;
 }
 

@@ -44,7 +44,8 @@ export function readNamedLines(output: unknown, names: readonly string[]): Reado
       rest.length === 0 ? undefined : names.find((name) => name.toLowerCase() === plainAnswer(head));
     current = name ?? current;
     if (current !== undefined) {
-      found.set(current, `${found.get(current) ?? ''}\n${name ? rest.join(':').trim() : line}`.trim());
+      const addedText = name ? rest.join(':').trim() : line;
+found.set(current, `${found.get(current) ?? ''}\n${addedText}`.trim());
     }
   }
   return found;

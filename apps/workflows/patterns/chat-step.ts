@@ -25,7 +25,7 @@ export async function runChatStep(run: StepRun, step: FlowStep<'chat'>) {
       text,
       given: { ...given, members: describeMembers(step.among), said: [...said] },
     });
-  /** The participants who may speak next, longest silent first. Those who already agree are excluded. */
+  /** The participants who may speak next, longest silent first. Participants who already agree are excluded. */
   const listWaiting = () => {
     const lastTurnOf = (name: string) => said.findLastIndex((turn) => turn.name === name);
     return names.filter((name) => !agreeing.has(name)).sort((a, b) => lastTurnOf(a) - lastTurnOf(b));
@@ -92,7 +92,7 @@ export async function runChatStep(run: StepRun, step: FlowStep<'chat'>) {
       step.word && `When the matter is settled, end with ${step.word}.`,
     ];
     for (let turn = 0; turn < step.rounds * names.length; turn++) {
-      if (step.time !== undefined && (await now(turn)) - (await now(0)) >= step.time) return 'its time is up';
+      if (step.time !== undefined) { const elapsedMs = (await now(turn)) - (await now(0)); if (elapsedMs >= step.time) return 'its time is up'; }
       const name = await choosers[step.speaker](`choose.${turn}`);
       if (name === undefined) {
         return step.speaker === 'hand' ? 'nobody raises a hand' : 'the moderator has closed it';

@@ -56,7 +56,7 @@ export async function runLoopRound(
     noteNews(standing, 'needs a person', `${gap.what} (${gap.left})`, true);
   }
 
-  /** Asks the observers for gaps. Returns the indices of those that answered. */
+  /** Asks the observers for gaps. Returns the indices of the observers that answered. */
   async function look(part: string): Promise<readonly number[]> {
     const { text, given } = phraseTask(looking, loop.look);
     const actions = Object.fromEntries(flow.steps.map((step) => [step.name, taskOfStep(step)]));

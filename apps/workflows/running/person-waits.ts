@@ -12,7 +12,7 @@ import type { PersonWait } from './run-context.ts';
 type FreeDuring = <Value>(wait: () => Promise<Value>) => Promise<Value>;
 type RunTask = Pick<QueuedTask, 'id' | 'signal' | 'notes' | 'onNotes'>;
 
-/** What the runs of one runner share. */
+/** The state that all runs of one runner share. */
 export interface WaitingRuns {
   readonly slots: ApprovalSlots;
   /** Lets the runner claim another run during a wait. */

@@ -8,7 +8,7 @@ import { callAsOperator, type OperatorFlags, showMachine } from '../../connect/o
 import { note } from '../../terminal/screen.ts';
 import type { WideGrant } from './wide-grant.ts';
 
-/** Only an operator node can close a mesh, so only that one lists it. */
+/** Only an operator node can close a mesh, so only an operator node lists the open mesh. */
 export async function findOpenMesh(flags: OperatorFlags): Promise<readonly WideGrant[]> {
   const { httpUrl } = findNodes(flags, 'operator')[0]!;
   const node = listLocalNodes().find((localNode) => localNode.httpUrl === httpUrl);

@@ -40,7 +40,10 @@ export function listPythonPins(names: readonly string[]): readonly string[] {
   return readPyProject()['dependency-groups'].dev.filter((pin) => names.includes(pin.split('==')[0]!));
 }
 
-/** The Python package as a wheel (PEP 427). It is pure Python, so building it needs neither Python nor a network. */
+/**
+ * The Python package as a wheel (PEP 427). The package is pure Python, so building it needs neither Python nor a
+ * network.
+ */
 export function buildWheel(): ArchiveFile {
   const { project } = readPyProject();
   const source = join(readPackageInfo().root, 'python/ampmesh');

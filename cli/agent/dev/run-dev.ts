@@ -263,10 +263,12 @@ function superviseAgents(
     listNames: () => started?.loaded.names ?? [],
     changed(file: string): void {
       // After a failed load, the missing piece may be any source file.
-      const isWanted =
+      const isInWatchedFolder = paths.some((path) => resolve(file, '..') === resolve(path));
+const mayBeNewSource = (languageOf(file) !== undefined &&
+          (hasFailed || isInWatchedFolder));
+const isWanted =
         sources.has(file) ||
-        (languageOf(file) !== undefined &&
-          (hasFailed || paths.some((path) => resolve(file, '..') === resolve(path))));
+        mayBeNewSource;
       if (!isWanted) return;
       clearTimeout(timer);
       timer = setTimeout(

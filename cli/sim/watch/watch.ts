@@ -107,13 +107,17 @@ function prepareRun(file: ScenarioFile, task: RunTask, run: number, hasControls:
   return { run, parts, title: `${file.name}: ${point}seed ${task.seed}`, start, stop: () => abort.abort() };
 }
 
-/** One for each numeric parameter, and last the seed. A slider reaches twice the largest value that the scenario names. */
+/**
+ * Returns a slider for each numeric parameter, and a last one for the seed. A slider reaches twice the largest
+ * value that the scenario names.
+ */
 function listSliders({ parameters, sweep }: ScenarioFile, { point, seed }: RunTask): readonly FilmSlider[] {
   const sliders = Object.entries({ ...parameters, ...point }).flatMap(([name, value]) => {
     if (typeof value !== 'number') return [];
     const named = [parameters[name], ...(sweep[name] ?? [])].filter((value) => typeof value === 'number');
     const largest = Math.max(0, ...named);
-    const max = Math.max(value, largest <= 1 ? Math.min(1, 2 * largest || 1) : 2 * largest);
+    const doubledLargest = largest <= 1 ? Math.min(1, 2 * largest || 1) : 2 * largest;
+const max = Math.max(value, doubledLargest);
     const isWhole = largest >= 1 && [...named, value].every(Number.isInteger);
     const step = isWhole ? 1 : Number(`1e${Math.floor(Math.log10(max)) - 2}`);
     return { name, value, min: Math.min(0, value, 2 * Math.min(...named)), max, step };
@@ -136,7 +140,9 @@ async function film(
   const { metrics, censored = [], digest } = answer.result;
   const figures = file.metrics.map((name) => {
     const value = readAliased(metrics, name);
-    return `${name} ${censored.includes(name) ? 'at least ' : ''}${value === undefined ? 'none' : short(value)}`;
+    const boundPrefix = censored.includes(name) ? 'at least ' : '';
+const valueText = value === undefined ? 'none' : short(value);
+return `${name} ${boundPrefix}${valueText}`;
   });
   return { type: 'end', isFailed: false, words: `At the end: ${figures.join(', ')}. Checksum ${digest}.` };
 }

@@ -1,6 +1,6 @@
 /** The lines that tell a developer what an agent does. */
 
-/** What a reader needs to show each event once. */
+/** The facts that a reader needs in order to show each event only once. */
 export interface ActivityFacts {
   /** The line is a raw message, or the node's timeline has the same event. */
   readonly isDetail?: boolean;

@@ -25,7 +25,7 @@ export function bindSelf(self: Self, owner: Scope): Self {
         : runAsOwner(owner, () => method(...given));
   }
 
-  // These methods make their requests after they have returned, so what they return must be bound too.
+  // These methods make their requests after they have returned, so their return values must be bound too.
   const late: Pick<Self, 'stream' | 'tool' | 'modelClient'> = {
     stream(skill, input, options) {
       const items = self.stream(skill, input, options);

@@ -126,7 +126,7 @@ function summarizeRows({ rows = [], coverage }: Partial<QueryResult>): string {
   return rows.length === 0 ? count : `${count}, starting with ${JSON.stringify(rows[0])}`;
 }
 
-/** Returns `methods` with those wrapped that have a `Recording`. */
+/** Returns `methods`, with a wrapper around each method that has a `Recording`. */
 export function recordMethods<Owner extends object>(
   methods: Owner,
   declarations: Declarations<Owner>,

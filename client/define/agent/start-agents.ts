@@ -187,7 +187,7 @@ async function join(
   const stateKey = init.stateKey ?? (hasState(definition) ? await readStateKey(environment) : undefined);
   const version =
     init.version ?? (hosting ? undefined : globalThis.process?.env?.AMPMESH_AGENT_VERSION?.slice(0, 64));
-  // An agent that reads its messages expects those of a vote's space.
+  // An agent that reads its messages expects the messages of a vote's space.
   const takesDirectVotes = definition.onBallot !== undefined && definition.onMessage === undefined;
   const terms = { name: meshName, graph, threshold: 0, takesDirectVotes };
   const listOwn = (did: string) => listCapabilities(definition, did, environment, version);

@@ -26,14 +26,14 @@ export interface RefusedResult {
   readonly worker: string;
   /** The result as it was delivered, before the skill's schema has parsed it. */
   readonly result: unknown;
-  /** What the check has thrown. */
+  /** The error that the check has thrown. */
   readonly error?: { readonly name: string; readonly message: string };
 }
 
 export interface CoalitionOptions<Parts, Self> extends RequestOptions {
   /** A text that every bidder sees. */
   readonly goal: string;
-  /** Up to 1,000 parts by name. Each is `skill.with(input)`, a description, or `{ description, input }`. */
+  /** Up to 1,000 parts by name. Each part is `skill.with(input)`, a description, or `{ description, input }`. */
   readonly parts: Parts;
   /** Limits the LLM calls of all bids and parts. */
   readonly budget?: Spending;
@@ -69,10 +69,10 @@ export interface CoalitionResult<Parts> {
   readonly results: { readonly [Key in keyof Parts]: OutputOf<Parts[Key]> };
   /** The name of the agent that did each part. */
   readonly workers: { readonly [Key in keyof Parts]: string };
-  /** The LLM calls of all bids and parts, and of the work that they requested. It is absent if they made none. */
+  /** The LLM calls of all bids and parts, and of the work that they requested. Absent if there were no LLM calls. */
   readonly usage?: Usage;
-  /** The sum of the prices that the winners of all attempts have bid. It is absent if none has named one. */
+  /** The sum of the prices that the winners of all attempts have bid. Absent if no winner has named a price. */
   readonly price?: number;
-  /** For `self.rate`, also later or in another process. It is not enumerable. */
+  /** The receipt for `self.rate`, which also works later or in another process. The property is not enumerable. */
   readonly receipt: WorkReceipt;
 }

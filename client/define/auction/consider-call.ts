@@ -34,7 +34,8 @@ const auctionFacts = z.object({
 export function createConsider({ agent, signal }: Self, { match, makeBids }: ConsiderInit) {
   async function bidFor(runner: SkillRunner, from: Did, goal: string, { context, workMs }: WorkCall) {
     const content = context?.[auctionMark] as TeamContent | undefined;
-    const facts = auctionFacts.parse(content ? (await fromContent(agent, content, from)).value : {});
+    const sentFacts = content ? (await fromContent(agent, content, from)).value : {};
+const facts = auctionFacts.parse(sentFacts);
     const { inputs, alike, credential, traceparent: trace } = facts;
     if (content && runner.skill.audience !== undefined) await runner.authorize({ from, credential });
 

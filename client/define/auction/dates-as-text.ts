@@ -2,7 +2,10 @@
 
 import { fieldsOf } from '../../../protocol/fields-of.ts';
 
-/** Calls `parse` with the dates of `value` as text, and if it refuses those, with the value itself. */
+/**
+ * Calls `parse` with the dates of `value` as text. If `parse` refuses that, it is called again with the unchanged
+ * value.
+ */
 export function parseWithDatesAsText<Result>(
   value: unknown,
   parse: (value: unknown) => Promise<Result>,

@@ -58,7 +58,7 @@ export class PartRecords {
   readonly #within: RunningStep | undefined;
   readonly #records: InnerRecords | undefined;
   readonly #onFinished: OnFinished | undefined;
-  /** What earlier attempts had spent at each record. */
+  /** The amount that earlier attempts had spent at each record. */
   readonly #spendings: Spent[] = [];
   #account: Account | undefined;
   #beginning: Promise<void> | undefined;

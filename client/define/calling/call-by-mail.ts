@@ -20,7 +20,7 @@ import {
 import type { Agent, TeamContent } from '../../connection/index.ts';
 import { sendAward } from '../../work/index.ts';
 
-/** As text, with its escapes, it stays below the 64 KiB of a message's string. */
+/** The largest inline value. As text with escapes, such a value stays below the 64 KiB of a message's string. */
 const inlineBytesMax = 24 * 1024;
 
 /** @param readsText the receiver knows `callMark`. Without that, a value beyond JSON is an error that names its field. */

@@ -47,7 +47,7 @@ export interface SkillReplica extends Replica, MailWorker, Pick<AttachedAgent, '
   readonly takesOnlyTasks?: boolean;
   readonly mustBeNamed?: boolean;
   readonly reputation?: number | undefined;
-  /** The search that found it left others out. */
+  /** The search that found this replica left other replicas out. */
   readonly isAmongMore?: boolean | undefined;
 }
 

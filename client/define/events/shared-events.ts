@@ -12,7 +12,10 @@ import type { Self } from '../types.ts';
 export interface SharedEvent {
   /** Names the handler and the event, in the same way on all replicas. */
   readonly key: string;
-  /** Orders the events with one key, such as the deposits of a trace. Handling one covers those before it. */
+  /**
+   * Orders the events with one key, such as the deposits of a trace. Handling an event also covers the earlier
+   * events.
+   */
   readonly at: number;
 }
 
@@ -31,7 +34,7 @@ const lateMs = 10_000;
 const replyMs = 5_000;
 /** The most events whose keys fit into one call. */
 const batchMax = 200;
-/** The events that are kept, and those that are remembered as done. */
+/** The most events that are kept, and the most that are remembered as done. */
 const eventsMax = 20_000;
 
 const eventSchema = z.object({ key: z.string(), at: z.number() });
@@ -134,7 +137,8 @@ export class SharedEvents {
       try {
         while (due.length > 0) await this.#review(due.splice(0, batchMax));
       } catch (error) {
-        // A replica that does not answer may still run the events. It is asked again until it counts as offline.
+        // A replica that does not answer may still run the events. That replica is asked again until it counts as
+        // offline.
         if (!(error instanceof AmpError)) this.#self.agent.report(error as AmpError);
       }
       this.#timer = undefined;
@@ -142,7 +146,10 @@ export class SharedEvents {
     }, reviewMs);
   }
 
-  /** If no replica runs an event or has done it, those that keep it choose one among them. */
+  /**
+   * If no replica is running an event or has finished it, the replicas that keep the event choose which of them
+   * runs it.
+   */
   async #review(events: readonly KeptEvent[]): Promise<void> {
     const { did } = this.#self.agent;
     const asked = events.map(({ key, at }) => ({ key, at }));

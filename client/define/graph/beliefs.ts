@@ -62,7 +62,7 @@ export class BeliefWatch {
   readonly #listeners: BeliefListeners;
   /** The last reported state of each subject that has a belief. */
   readonly #reported = new Map<string, string>();
-  /** The subjects that need another look, and those that are being looked at. */
+  /** The subjects that need another look, and the subjects that are being looked at. */
   readonly #stale = new Set<string>();
   readonly #busy = new Set<string>();
   /** The subjects whose belief is reported again, although it has not changed. */

@@ -29,7 +29,10 @@ export interface HeldValue {
   readonly value: unknown;
   /** `contested`: it has no majority, or an undisputed rival is over a minute newer than all its support. */
   readonly status: 'hypothesis' | 'fact' | 'contested';
-  /** One for each agent that holds the value. Of several replicas, it is the last that has spoken. */
+  /**
+   * One DID for each agent that holds the value. An agent with several replicas is represented by the replica that
+   * spoke last.
+   */
   readonly agents: readonly Did[];
   /** The number of agents that hold another value, or dispute this one. */
   readonly against: number;
@@ -59,7 +62,7 @@ export interface BeliefChange {
 
 /** The knowledge graph that the whole mesh shares. */
 export interface Graph {
-  /** Resolves with the claim's id. It is a hypothesis until two independent agents support it. */
+  /** Resolves with the claim's id. The claim is a hypothesis until two independent agents support it. */
   claim(
     text: string,
     details?: {
@@ -76,7 +79,7 @@ export interface Graph {
     predicate: string,
     value: unknown,
     details?: {
-      /** What people and searches read. By default it names the subject, the predicate and the value. */
+      /** The text that people and searches read. By default it names the subject, the predicate and the value. */
       readonly text?: string;
       /** Every node erases the report after this time. */
       readonly expiresInMs?: number;

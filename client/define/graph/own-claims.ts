@@ -34,7 +34,7 @@ export interface Replacement {
   readonly endsClaims: Known['body']['endsClaims'];
 }
 
-/** Gets the agent's standing claims of the topic, and those of them that a repeat may keep. */
+/** Gets the agent's standing claims of the topic, and the subset that a repeat may keep. */
 export type PlanReplacement = (own: readonly Known[], repeatable: readonly Known[]) => Promise<Replacement>;
 
 /** Between two repeats that leave their time, so that a gauge does not write each reading. */

@@ -9,7 +9,7 @@ import { chainOfEvent } from '../events/chains.ts';
 import type { Self } from '../types.ts';
 
 const space = 'commons';
-/** With this many traces more than at the last reading, another reading drops those that have faded. */
+/** Once this many traces have been added since the last reading, another reading drops the faded traces. */
 const unreadMax = 10_000;
 
 const keyOf = ({ kind, location }: Sensed) => `${kind} ${location}`;

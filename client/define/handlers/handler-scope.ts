@@ -25,11 +25,11 @@ export interface ScopeTerms extends WorkTerms {
   readonly wantedUntil?: number | undefined;
   /** The handler reacts to an event, so nobody waits for it. */
   readonly isReaction?: boolean;
-  /** Only the handler of a skill holds one. */
+  /** Only the handler of a skill holds a place. */
   readonly place?: ScopePlace;
   /** Learns that a wait for an LLM or a person begins or ends. */
   readonly onCost?: ((wait: unknown, isOpen: boolean) => void) | undefined;
-  /** The keys, as `state/key`, that this handler and those that wait for it hold. */
+  /** The keys, as `state/key`, that this handler and the handlers that wait for it hold. */
   readonly held?: readonly string[] | undefined;
   /** Those of the handler's skill. */
   readonly approvers?: readonly string[] | undefined;
@@ -52,7 +52,7 @@ export interface ScopeTerms extends WorkTerms {
 }
 
 export interface HandlerRequest {
-  /** What the handler's calls and parts pass on. */
+  /** The origin that the handler's calls and parts pass on. */
   readonly origin: Origin;
   /** Gives a question the same id in each attempt at this work. */
   readonly asker: { readonly id: string; readonly counts: Map<string, number> };
@@ -75,7 +75,7 @@ export interface RunningStep {
 interface HandlerLife extends WorkLife {
   /** The handler has waited for an agent, an LLM or a person. */
   hasAskedOthers?: boolean;
-  /** How many of those waits are open. */
+  /** How many of the handler's waits for an agent, an LLM or a person are open. */
   askingCount?: number;
   /** When the latest of them ended. */
   answeredAtMs?: number;

@@ -63,7 +63,10 @@ export function runStep(scope: KeyedScope, name: string, act: (step: StepWork) =
   return running;
 }
 
-/** Equal steps are numbered as they begin, so those that overlap may swap their results. Returns the step's end. */
+/**
+ * Equal steps are numbered as they begin, so steps that overlap may swap their results. Returns a function to call
+ * when the step ends.
+ */
 function watchOverlap({ journal, step: parent }: KeyedScope, name: string): () => void {
   const running = runningNames.get(journal) ?? new Set();
   const key = `${parent?.id} ${name}`;

@@ -18,7 +18,7 @@ export type Question = Omit<AskedApproval, 'id'> & { readonly approvers?: readon
 const recordedMsMin = 1_000;
 /** A suspended handler runs again from its start, which a sleep within a usual deadline does not justify. */
 const suspendedMsMin = { withoutDeadline: 60_000, withDeadline: 3_600_000 } as const;
-/** An upgrade may change a wait. One that changes in each attempt would never end. */
+/** An upgrade may change a wait. Changes are limited, because a wait that changes in each attempt would never end. */
 const changesMax = 3;
 /** The record of a wait's start is shorter than this. */
 const startLengthMax = 4_096;

@@ -69,7 +69,7 @@ export interface ItemListeners {
   readonly onRestart?: (() => unknown) | undefined;
 }
 
-/** Compares each attempt's items with those that the caller has seen, and passes on only what is new. */
+/** Compares each attempt's items with the items that the caller has seen, and passes on only the new items. */
 export class LiveReader {
   readonly #agent: Agent;
   readonly #listeners: ItemListeners;

@@ -49,7 +49,7 @@ export type ContractOutcome =
       readonly winner: Did;
       readonly fencing: number;
       readonly result: Result;
-      /** What all attempts have cost. */
+      /** The total cost of all attempts. */
       readonly charged: Amount;
     }
   | { readonly kind: 'failure'; readonly reason: string; readonly partial?: TeamContent }

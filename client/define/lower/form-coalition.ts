@@ -61,7 +61,7 @@ export async function formCoalition(agent: Agent, init: CoalitionInit): Promise<
   return startCoalition(agent, init, readWorkScope());
 }
 
-/** `work.form`. It is nested work, so it ends with its task and is charged to it. */
+/** Implements `work.form`. The team is nested work, so it ends with its task and is charged to that task. */
 export function formInside(agent: Agent, work: Work, init: InnerCoalitionInit): Promise<CoalitionEnd> {
   if (
     !fitsCeiling(
@@ -225,7 +225,7 @@ function runCoalition(
   }
 
   const ended = run();
-  // Whoever awaits the end gets the error.
+  // The error goes to any caller that awaits `ended`, so it must not count as unhandled here.
   void Promise.allSettled([ended]);
   return {
     id,

@@ -26,6 +26,6 @@ const withForm = (agent: Agent, init: patterns.ServeWorkInit | undefined): patte
 export const serveWork: typeof patterns.serveWork = (agent, handler, init) =>
   patterns.serveWork(agent, handler, withForm(agent, init));
 
-/** Bids for the parts of `formCoalition`, and does those that it wins. */
+/** Bids for the parts of `formCoalition`, and does the parts that it wins. */
 export const serveCoalitions: typeof patterns.serveCoalitions = (agent, handler, init) =>
   patterns.serveCoalitions(agent, handler, withForm(agent, init));

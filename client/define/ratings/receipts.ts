@@ -27,7 +27,10 @@ export const receiptForm = z.union([teamForm, voteForm]);
 export type TeamReceipt = z.infer<typeof teamForm>;
 export type VoteReceipt = z.infer<typeof voteForm>;
 
-/** What `self.rate` needs. It is JSON, so a program can store it until the truth is known. Python's has the same form. */
+/**
+ * The receipt that `self.rate` needs. It is JSON, so a program can store it until the truth is known. Receipts in
+ * Python have the same form.
+ */
 export type WorkReceipt = TeamReceipt | VoteReceipt;
 /** True, false, or a number from 0 to 1. */
 export type Score = boolean | number;

@@ -61,11 +61,14 @@ export interface SkillRequest extends Omit<IncomingCall, 'id' | 'skill'> {
       /** Gets each item of a live stream. */
       readonly onItem: ((item: unknown) => Promise<void>) | undefined;
     };
-  /** The `trace` of a task's message. It can borrow a place, but the handler does not continue it. */
+  /**
+   * The `trace` of a task's message. The task can borrow a place under this trace, but the handler does not
+   * continue the trace.
+   */
   readonly messageTrace?: string | undefined;
   /** The request arrived as a call, which its caller can repeat on another replica. */
   readonly isCall?: boolean;
-  /** For a part: returns the place that is held for it. */
+  /** For a part: returns the place that is held for the part. */
   readonly takePlace?: () => Place | undefined;
   /** Awaited on the place, before the handler starts. */
   readonly prepare?: () => Promise<void> | undefined;

@@ -67,7 +67,7 @@ export function serveAsSkill(agent: Agent, handler: WorkHandler, init: ServeAsSk
   });
 
   return {
-    /** Makes the skill known, so that others can call it by its name. */
+    /** Makes the skill known, so that other agents can call it by its name. */
     announce(): void {
       agent.announce(describeSkill({ skill: terms, tags: [agentSkillTag] }, environmentOf(agent.name)));
     },

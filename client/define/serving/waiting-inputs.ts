@@ -2,7 +2,10 @@
 import { callLimits } from '../../../protocol/calls/index.ts';
 import { CallRefusal } from '../../calls/index.ts';
 
-/** Of the limit. A caller whose inputs wait already leaves the rest to others. */
+/**
+ * The share of the limit that a caller may fill if it already has waiting inputs. The rest is left for other
+ * callers.
+ */
 const repeatedShare = 7 / 8;
 
 export class WaitingInputs {

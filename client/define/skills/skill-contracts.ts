@@ -11,7 +11,7 @@ export interface SkillContract extends Omit<SkillInit, 'input' | 'output'> {
   /** One of the agents that have the skill. */
   readonly agent: string;
   /**
-   * The schemas are absent for text. One that is too large for a capability only says that the value is an
+   * The schemas are absent for text. A schema that is too large for a capability only says that the value is an
    * object.
    */
   readonly schemas: { readonly input?: JsonSchema | undefined; readonly output?: JsonSchema | undefined };

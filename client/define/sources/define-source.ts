@@ -36,9 +36,9 @@ export interface SourceInit extends SourceData {
   readonly mask?: boolean;
   /** The records about one identifier or name. The identifier is untrusted text. */
   lookup?(identifier: string, window: TimeWindow): Records | Promise<Records>;
-  /** The records that match a question. Each may have a `score` from 0 to 1. */
+  /** The records that match a question. Each record may have a `score` from 0 to 1. */
   match?(text: string, window: TimeWindow): Records | Promise<Records>;
-  /** What is different in the window from before it. */
+  /** The records that show what differs between the time window and the time before it. */
   changes?(window: TimeWindow): Records | Promise<Records>;
 }
 

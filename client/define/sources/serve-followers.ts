@@ -50,7 +50,7 @@ const waitMs = 2_000;
 /** Records that arrive within this time share a batch. */
 const pauseMs = 1_000;
 const retryMs = 5_000;
-/** A silent host keeps its place in the cursor, so the others need not wait for it. */
+/** A silent host keeps its place in the cursor, so the other hosts need not wait for it. */
 const silenceMs = 2_000;
 const checkKeepersMs = 3_000;
 /** Another replica has continued from an older cursor, so its lines would only repeat. */

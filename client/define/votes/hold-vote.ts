@@ -200,7 +200,7 @@ async function holdRound(caller: Caller, init: StartedVote, round: Round): Promi
   });
 }
 
-/** What the node is asked for, if the round begins now. */
+/** The request that the node gets if the round begins now. */
 function describeRound(
   caller: Caller,
   init: StartedVote,

@@ -21,7 +21,7 @@ export interface VoteResult<Option extends string = string> {
   readonly ballots: Readonly<Record<string, readonly Option[]>>;
   /** By name: the reasons of the voters that abstained with one, such as the error of their handler. */
   readonly abstentions?: Readonly<Record<string, string>>;
-  /** The voters' LLM calls. It is absent if they made none. */
+  /** The voters' LLM calls. Absent if the voters made none. */
   readonly usage?: Usage;
   /** With `record`: each voter's weight, by its name. The certificate has the same. */
   readonly weights?: Readonly<Record<string, number>>;

@@ -52,7 +52,8 @@ export interface CollaborateInit {
 
 /** The approximate size of a buffered channel message: its content plus a fixed overhead. */
 function sizeOf(said: ChannelMessage): number {
-  return 64 + (said.word === 'data' && said.content !== undefined ? contentCost(said.content) : 0);
+  const contentBytes = (said.word === 'data' && said.content !== undefined ? contentCost(said.content) : 0);
+return 64 + contentBytes;
 }
 
 /** Time to live of a channel message. */
@@ -184,7 +185,7 @@ function followChannel(
   }
 
   function receive(word: ChannelMessage): void {
-    // Drop messages from the old connection; they are replayed on the new one.
+    // Drop messages from the old connection; they are replayed on the new connection.
     if (status.state === 'suspended') return;
     if (word.word === 'data') {
       heardCount = word.seq + 1;

@@ -49,7 +49,10 @@ def unit(vectors):
 
 
 def add_definitions(words, vectors, weights, wordnet):
-    """A word alone tells the model little. Each moves towards its definitions, and towards those in which it occurs."""
+    """A word alone tells the model little.
+
+    Each word moves towards its definitions, and towards definitions that contain it .
+    """
     ranks = {word: rank for rank, word in enumerate(words)}
     find = functools.cache(lambda word: next((ranks[one] for one in [word, *bases_of(word)] if one in ranks), None))
     directions, weighted = unit(vectors), vectors * weights[:, None]

@@ -97,7 +97,8 @@ function connectToModel({ home, kind, folder, idleMs, lane }: ModelProcess): Emb
     startedAtMs = Date.now();
     const program = fileURLToPath(new URL(`sentence-server${extname(import.meta.url)}`, import.meta.url));
     const args = [program, path, String(idleMs), kind, folder, ...(lane === undefined ? [] : ['background'])];
-    // The process is shared and outlives this node. It gets no environment variables, because they may hold keys.
+    // The process is shared and outlives this node. It gets no environment variables, because the variables may hold
+    // keys.
     const child = spawn(findNodeProgram(), args, {
       detached: true,
       stdio: 'ignore',

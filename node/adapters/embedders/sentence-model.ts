@@ -86,7 +86,7 @@ export async function loadSentenceModel(
   const { Tokenizer } = await import('@huggingface/tokenizers');
   const readJson = (file: string) => JSON.parse(readFileSync(join(folder, file), 'utf8'));
   const tokenizer = new Tokenizer(readJson('tokenizer.json'), readJson('tokenizer_config.json'));
-  // One thread: further ones spin while they wait, and take the cores of the LLM.
+  // The model uses one thread, because further threads spin while they wait, and take the cores of the LLM.
   const create = (file: string) => InferenceSession.create(file, { intraOpNumThreads: 1 });
   const weights = join(folder, model.weights);
   const session = weights.endsWith('.onnx')

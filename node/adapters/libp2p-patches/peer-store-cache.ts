@@ -44,7 +44,7 @@ export function cachePeerStore(libp2p: Libp2p, clock: Clock): void {
   const merge = peerStore.merge.bind(peerStore);
   peerStore.merge = async (id, data, options) => {
     const peer = find(id);
-    return peer !== undefined && contains(peer, data) ? peer : keep(await merge(id, data, options));
+    if (peer !== undefined && contains(peer, data)) return peer; return keep(await merge(id, data, options));
   };
 }
 

@@ -64,7 +64,8 @@ export class SharedConnection {
   async #open(): Promise<NatsSession> {
     const connection = await this.#connect(this.#isHandshakeFirst).catch(async (error: Error) => {
       if (!this.#target.isTls) throw error;
-      // A server with `handshake_first` sends nothing until the client starts TLS, so it cannot say that it needs it.
+      // A server with `handshake_first` sends nothing until the client starts TLS, so it cannot say that it needs TLS
+      // first.
       const other = await this.#connect(!this.#isHandshakeFirst).catch((second: Error) => {
         throw error.name === 'TimeoutError' ? second : error;
       });

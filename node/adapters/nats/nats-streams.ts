@@ -16,7 +16,10 @@ import { hasCode } from './nats-connection.ts';
 const mebibyte = 1024 * 1024;
 /** What a log reserves beyond its data, which absorbs writes between compactions. */
 const spareBytes = { least: 2 * mebibyte, usual: 4 * mebibyte, most: 64 * mebibyte } as const;
-/** NATS does not tell clients a server's `max_file_store`. One that cannot reserve this much counts as limited. */
+/**
+ * NATS does not tell clients a server's `max_file_store`. A server that cannot reserve this many bytes counts as
+ * limited.
+ */
 const probeBytes = 1024 * mebibyte;
 /** Error codes of the server, from its `errors.json`. */
 const replicasNotSupported = 10_074;
@@ -139,7 +142,9 @@ export async function reserveStorage(
   if (isAsWanted) return info;
   const spare = hasSpare ? findSpareBytes(limits, config.num_replicas) : 0;
   const wanted = Math.min(limits.streamBytesMax, Math.max(2 * neededBytes + spare, 1.25 * state.bytes));
-  const isShort = config.max_bytes < Math.min(wanted, (hasSpare ? 1.3 : 1) * neededBytes + spare / 2);
+  const headroom = (hasSpare ? 1.3 : 1);
+const bytesMin = Math.min(wanted, headroom * neededBytes + spare / 2);
+const isShort = config.max_bytes < bytesMin;
   if (!isShort && config.max_bytes <= (isQuiet ? 1.25 : 4) * wanted) return info;
   // NATS deletes messages to meet a lower limit, so the limit stays above the stream with the writes in flight.
   const least = isShort && !isUnlimited ? config.max_bytes : state.bytes + spareBytes.least;

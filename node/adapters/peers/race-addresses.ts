@@ -118,7 +118,10 @@ export function raceAddresses(libp2p: MeshLibp2p, clock: Clock, race: RaceInit):
   return { winner, add };
 }
 
-/** True for a circuit address through a connected neighbour. One with a full relay address may name a dead relay. */
+/**
+ * True for a circuit address through a connected neighbour. An address with a full relay address may name a dead
+ * relay.
+ */
 function isViaRelay(address: string): boolean {
   return address.startsWith('/p2p/');
 }

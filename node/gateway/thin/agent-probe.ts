@@ -22,7 +22,10 @@ export function openAgentProbe(socket: WebSocket, { isWorking, onAwake }: AgentP
   let heardAtMs = performance.now();
   let answersPings = false;
   let isPingOpen = false;
-  /** Whether it reads while a handler runs. One that has woken up from being taken for frozen only had a handler that blocks. */
+  /**
+   * Whether the agent reads frames while a handler runs. If it wakes up after it was taken for frozen, it only had
+   * a blocking handler.
+   */
   let style: 'unknown' | 'concurrent' | 'blocking' = 'unknown';
   let silentWorkMs = 0;
 

@@ -34,9 +34,12 @@ export interface ModelCall {
 
 export interface WholeReply extends ModelReply {
   readonly reply: ForwardedReply;
-  /** It is no error, so it can be rated. */
+  /** The reply is not an error, so it can be rated. */
   readonly isServed: boolean;
-  /** It is also not cut off. One word counts as whole, because a label is often asked for with a limit of one token. */
+  /**
+   * The reply is served and is not cut off. A reply of one word counts as whole, because a label is often asked for
+   * with a limit of one token.
+   */
   readonly isUsable: boolean;
   readonly cost: number;
 }
@@ -110,7 +113,10 @@ export function askModel(
   return { model, reply, late: late.promise, end };
 }
 
-/** Reads the whole reply, as a vote and exploration need it. One that breaks off or is cancelled becomes an error. */
+/**
+ * Reads the whole reply, as a vote and exploration need it. A reply that breaks off or is cancelled becomes an
+ * error.
+ */
 export async function readWholeReply(request: InferenceRequest, call: ModelCall): Promise<WholeReply> {
   const { model } = call;
   const failed = { model, answer: '', isServed: false, isUsable: false, cost: 0 };

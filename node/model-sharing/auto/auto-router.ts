@@ -41,7 +41,10 @@ export interface AutoRouterComponents {
   readonly forward: Forward;
   readonly calls: CallHealth;
   readonly savings: Pick<Savings, 'add'>;
-  /** Known only to this node. It keeps others from testing a guessed prompt against the digest of a task. */
+  /**
+   * A secret that only this node knows. It keeps other nodes from testing a guessed prompt against the digest of a
+   * task.
+   */
   readonly secret: string;
   readonly onProblem: (problem: unknown) => void;
 }
@@ -139,7 +142,8 @@ export function createAutoRouter(parts: AutoRouterComponents) {
       const bestCost = costOf(choice.best, request, completion);
       savings.add({ requests: 1, cost, bestCost });
       const replies = [{ model, answer: answerOf(completion) }, ...others];
-      // A vote asks its last voters only on hard requests. Judged on those alone, they would look worse than they are.
+      // A vote asks its last voters only on hard requests. Judged on hard requests alone, these voters would look worse
+      // than they are.
       const mayExplore =
         (isVote || routerExplore > Math.random()) && replies.length < models.length && canCompare;
       feedback.remember({
@@ -252,7 +256,10 @@ export function createAutoRouter(parts: AutoRouterComponents) {
   };
 }
 
-/** The command keeps the present entries. It has no name that another machine has chosen, so it is safe to paste. */
+/**
+ * The command keeps the present entries. The command contains no name that another machine has chosen, so it is
+ * safe to paste.
+ */
 function adviseOnModels(allowed: readonly string[], self: string, servers: readonly CatalogEntry[]): string {
   const shown = [...Map.groupBy(servers, ({ node }) => node)].slice(0, advisedMax);
   const added = shown.length === 0 ? ['*'] : shown.map(([node]) => (node === self ? '*' : `*@${node}`));

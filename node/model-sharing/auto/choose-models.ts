@@ -28,7 +28,10 @@ export interface Wanted {
 
 /** `ampmesh:auto-cheap` gives up this share of right answers for a lower price. */
 const cheapLossMax = 0.05;
-/** Without evidence, this decides for the presumably strongest model. It is too small to outweigh any. */
+/**
+ * Without evidence, this bonus decides for the presumably strongest model. It is too small to outweigh any
+ * evidence.
+ */
 const presumedMatch = 0.005;
 /** Evidence also fades without any new record. */
 const freshMs = 60_000;

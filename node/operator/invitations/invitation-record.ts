@@ -19,9 +19,12 @@ export const invitationTerms = {
   serveOnly: z.strictObject({ labels: serverLabelsSchema }).optional(),
   expiresAt: z.int().min(0),
   usesMax: z.int().min(1).max(10_000),
-  /** The issuer keeps all uses, because it needs them at once. */
+  /** The issuer keeps all uses of the invitation, because it needs them at once. */
   isUndivided: z.boolean().optional(),
-  /** The machines that use it come and go, like those of a Slurm job. Without them, the mesh is still whole. */
+  /**
+   * The machines that use the invitation come and go, like the hosts of a Slurm job. Without them, the mesh is
+   * still whole.
+   */
   isTemporary: z.boolean().optional(),
 };
 

@@ -44,7 +44,7 @@ export class ClockOffsets {
 
     const peers = this.#transport.peers();
     const measuredMs = this.#listErrorsMs(peers.filter((node) => !this.#isServer(node)));
-    // A node that has lost all neighbours remembers what they have said.
+    // A node that has lost all neighbours keeps the clock error that it last measured against them.
     const errorsMs = measuredMs.length > 0 ? measuredMs : [this.#errorMs];
     // Where the clocks are evenly split, as in a mesh of two nodes, the time goes on as it did before any step.
     const beforeMs = this.#errorMs + steppedMs - this.#lastStepMs;
@@ -76,8 +76,9 @@ export class ClockOffsets {
   }
 
   /**
-   * How far this node's clock is ahead of the median of its own and those of some neighbours. The others only decide a
-   * tie. Returns `undefined` if clocks differ, and none of the judges has been measured.
+   * How far this node's clock is ahead of the median of its own clock and the clocks of the judges, which are some
+   * of its neighbours. The other neighbours only decide a tie. Returns `undefined` if clocks differ, and none of
+   * the judges has been measured.
    */
   findErrorMs(listJudges: () => Iterable<NodeId>): number | undefined {
     const { errorMs } = this;
@@ -87,7 +88,10 @@ export class ClockOffsets {
     return errorsMs.length === 0 ? undefined : chooseMedian([0, ...errorsMs], errorMs);
   }
 
-  /** How far another node's clock is ahead of this node's. One that is no neighbour is taken to have the agreed time. */
+  /**
+   * How far another node's clock is ahead of this node's. A node that is not a neighbour is taken to have the
+   * agreed time.
+   */
   aheadMsOf(node: string | undefined): number {
     const { errorMs } = this;
     if (!this.#isAnyOff || node === undefined || node === this.#transport.self) return 0;

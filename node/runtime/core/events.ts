@@ -68,7 +68,7 @@ export class EventLog {
     if (this.#watching !== undefined) for (const listener of this.#watching) listener(event);
   }
 
-  /** Like `note`, for a frequent event that a crash may lose. It costs no commit of its own. */
+  /** Like `note`, for a frequent event that a crash may lose. The event costs no commit of its own. */
   noteUnhurried(body: MeshEventBody): void {
     this.#parts.turn.unhurried(() => this.note(body));
   }

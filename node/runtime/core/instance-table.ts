@@ -60,7 +60,7 @@ export class InstanceTable {
     this.#grants = readRows(parts.store, buckets.grants);
   }
 
-  /** Also those that have ended. */
+  /** All instances, including instances that have ended. */
   get all(): ReadonlyMap<string, InstanceRow> {
     return this.#instances;
   }

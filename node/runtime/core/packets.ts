@@ -201,14 +201,16 @@ function matchAround(
 /** A fast equivalent of the `machine` schema. If it returns false, the schema runs and produces the error message. */
 function isMachinePacket(object: JsonObject): boolean {
   const { packet, machine: name, body } = object;
-  return (
-    packet === 'machine' &&
-    typeof name === 'string' &&
+  const hasValidName = typeof name === 'string' &&
     name.length > 0 &&
-    name.length <= limits.nameLengthMax &&
-    typeof body === 'object' &&
+    name.length <= limits.nameLengthMax;
+const hasObjectBody = typeof body === 'object' &&
     body !== null &&
-    !Array.isArray(body) &&
+    !Array.isArray(body);
+return (
+    packet === 'machine' &&
+    hasValidName &&
+    hasObjectBody &&
     Object.keys(object).length === 3
   );
 }

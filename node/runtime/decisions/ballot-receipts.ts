@@ -47,7 +47,7 @@ export class BallotReceipts {
     this.#confirmed.set(from, confirmed);
   }
 
-  /** Call it when a ballot from this node has been stored. */
+  /** Schedules a receipt for a ballot from `node`. Call this when the ballot has been stored. */
   confirm(node: NodeId, voter: string): void {
     const { clock, timers, turn } = this.#parts.core;
     if (this.#due.size === 0) {

@@ -50,7 +50,7 @@ export function agreeOnCount(components: CountAgreementComponents, known: KnownD
   const count = hasEnough
     ? closeDecision(core.keys, { decision, ballots: [...ballots.values()].flat() })
     : undefined;
-  // The others have nearly the same ballots, so waiting for the deadline would not help.
+  // The other members have nearly the same ballots, so waiting for the deadline would not help.
   const isTooLarge = count !== undefined && !fitsProposal(count);
 
   consensus.open({

@@ -32,7 +32,7 @@ export interface DirectVotesComponents {
   readonly redirect: (node: NodeId, agent: Did) => void;
 }
 
-/** What a node knows of an open vote. A restart rebuilds it. */
+/** A node's state of an open vote. A restart rebuilds this state. */
 interface Progress {
   /** The local voters that have got the question, each with the connection. */
   readonly asked: Map<string, AgentLink>;

@@ -15,7 +15,8 @@ import type { PresenceModule } from '../presence/index.ts';
 import type { DeliveryService } from './delivery-service.ts';
 
 /**
- * Dead letters sent per round. Each has its own packet, because it can be as large as any message. A heuristic value.
+ * Dead letters sent per round. Each letter has its own packet, because it can be as large as any message. A
+ * heuristic value.
  */
 const messagesAtOnce = 32;
 /** Initial retry delay. It doubles up to `capMs` while the new node does not reply. */

@@ -28,7 +28,10 @@ export function isLargeVote({ type }: Envelope, text: string): boolean {
   return (type === 'ballot' || type === 'decided') && text.length > wholeCharsMax;
 }
 
-/** The message without the other voters. Its signature no longer matches, but the node has verified it. */
+/**
+ * The message without the other voters. The message's signature no longer matches, but the node has verified the
+ * original.
+ */
 export function abridgeVote(envelope: Envelope, receiver: Did): string {
   if (envelope.type !== 'ballot') return JSON.stringify({ ...envelope, certificate: {} });
 

@@ -22,7 +22,10 @@ const { beaconAgentsMax, recordsMax, recordsPerNodeMax } = discoveryLimits;
 const offeringMax = beaconAgentsMax - 50;
 /** Shorter than the interval of heartbeats. A crowd that reconnects at once keeps its records. */
 const reviewAfterMs = 1_000;
-/** A node that was cut off holds as many outdated ones beside them, and both must leave it room. */
+/**
+ * The most records of absent agents. A node that was cut off also holds as many outdated records, and both sets
+ * together must leave it room.
+ */
 const absentRecordsMax = 3_000;
 /** The same, once half of the mesh's room is taken. */
 const crowdedRecordsMax = 300;
@@ -50,13 +53,13 @@ export class AbsentAgents implements AwayAgents {
     return !this.#local.isOnline(agent as Did);
   }
 
-  /** The agents that a heartbeat names, those that matter most first. */
+  /** The agents that a heartbeat names, the most important first. */
   values(): readonly Did[] {
     this.#named ??= this.#chooseNamed();
     return this.#named;
   }
 
-  /** Call it when an agent has connected, left or moved, or a record of it has appeared. */
+  /** Call this when an agent has connected, left or moved, or one of its records has appeared. */
   note(agent: Did): void {
     this.#named = undefined;
     if (this.#local.isOnline(agent)) this.#holding.delete(agent);

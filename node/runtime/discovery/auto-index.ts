@@ -14,7 +14,10 @@ import { type Beacon, beaconIntervalMs, leaseIntervals } from '../../../discover
 export const gossipNodesMax = 64;
 /** Beyond this, a node that depends on gossip no longer brings the mesh back to it. */
 const beyondGossipNodes = 5_000;
-/** Nodes count toward the size for this long. Their leases would not do: those lapse when gossip overloads the mesh. */
+/**
+ * Nodes count toward the size for this long. Their leases cannot be used for the count, because leases lapse when
+ * gossip overloads the mesh.
+ */
 const countedMs = 120_000;
 /** After a switch the size comes from DHT lookups, which need this long to settle. */
 const settleMs = 300_000;
@@ -83,8 +86,9 @@ export class AutoIndex {
     const ageMs = atMs - this.#sinceMs;
     // A node must first have had time to receive everybody's heartbeat.
     const isTooLarge = size >= 1 && ageMs >= leaseIntervals * beaconIntervalMs(nodeCount);
-    const isWanted = this.isLarge
-      ? size >= 1 / 4 || ageMs < settleMs
+    const staysLarge = size >= 1 / 4 || ageMs < settleMs;
+const isWanted = this.isLarge
+      ? staysLarge
       : isTooLarge || (this.isDhtNeeded(atMs) && size >= 1 / 2);
     const isLarge = isWanted && !isGossipNeeded;
     if (isLarge === this.isLarge) return;

@@ -129,7 +129,10 @@ export class CapabilitySearch {
     });
   }
 
-  /** An agent finds those of its own environment, and the documents, models and tools of the default one. */
+  /**
+   * An agent finds the records of its own environment, and the documents, models and tools of the default
+   * environment.
+   */
   #isVisible({ agent, record }: Hit, viewer: Did): boolean {
     const { registry } = this.#parts.presence;
     const environment = environmentOf((record.attachment ?? registry.locate(agent))?.name);

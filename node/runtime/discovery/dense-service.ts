@@ -64,7 +64,10 @@ type Embedded = (vectors: readonly Int8Array[] | undefined) => void;
 
 export function createDenseService(core: PeerCore, embedder: DenseEmbedder): DenseService {
   const waiting = new Map<string, Embedded>();
-  /** The latest record of each capability that has no annex yet. One is embedded at a time, so queries get their turn. */
+  /**
+   * The latest record of each capability that has no annex yet. One record is embedded at a time, so queries get
+   * their turn.
+   */
   const unsigned = new Map<string, Parameters<DenseService['annexFor']>>();
   /** Rows that the store does not show before this turn's commit. */
   const uncommitted = new Map<string, Int8Array>();

@@ -43,7 +43,10 @@ export const isRosterOnly = ({ tags = [], audience }: CapabilityRecord) =>
 
 /** Nodes that a lookup for the size wants: Kademlia's k, and more than a small mesh has. */
 const sizeLookupCount = 20;
-/** An estimate needs only the ids of those nodes, and the closest few know them. Asking all would connect to all. */
+/**
+ * An estimate needs only the ids of the nodes, and the closest few nodes know these ids. Asking every node would
+ * open a connection to each.
+ */
 const sizeAskedCount = 4;
 /**
  * The interval between estimates of the mesh's size. It starts at the minimum, doubles each time, and resets when the

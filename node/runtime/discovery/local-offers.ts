@@ -50,7 +50,7 @@ export class LocalOffers {
     this.#offers.delete(agent);
   }
 
-  /** An agent's concurrency limit, if it announced one. */
+  /** An agent's concurrency limit, if the agent announced a limit. */
   capacityOf(agent: Did): number | undefined {
     return Math.max(0, ...this.#offersOf(agent).map(({ record }) => record.capacity ?? 0)) || undefined;
   }

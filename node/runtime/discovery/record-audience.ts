@@ -107,7 +107,10 @@ export class RecordAudience {
     return audience === 'mesh' || this.#nodesOf(audience).has(node);
   }
 
-  /** An agent is at another node now, or belongs to one more space: it gets what is meant for it. */
+  /**
+   * Sends an agent the restricted records that are meant for it, after it has moved to another node or joined a
+   * space.
+   */
   moved(agent: Did): void {
     if (!this.#indexes.index.holdsPrivate) return;
     const node = this.#parts.presence.registry.locate(agent)?.node as NodeId | undefined;

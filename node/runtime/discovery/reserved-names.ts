@@ -230,7 +230,7 @@ export function withAudienceTags({ link }: LocalAgent, claim: JsonObject): JsonO
   }
 
   const named = toAudienceTags(audience);
-  // A long audience is not announced, but the record still says that it has one.
+  // A long audience is not announced, but the record still says that it has an audience.
   const all = [...new Set([...tags, ...(named.length > 0 ? named : [restrictedTag])])];
   // The rule holds without the tags too.
   return all.length > tagsMax ? claim : { ...claim, tags: all };

@@ -75,7 +75,10 @@ export class Withdrawals {
     this.#core.turn.persist(bucket, 'until', String(record.expiresAt));
   }
 
-  /** A pull lists this node's records that its sender has. If some of them are gone here, this asks for those. */
+  /**
+   * A pull lists this node's records that its sender has. If some of them are gone here, this method asks for the
+   * missing records.
+   */
   onPull(from: NodeId, { wants }: IndexMessageOf<'pull'>): void {
     const { self, clock, turn } = this.#core;
     if (clock.nowMs() >= this.#readRetiredUntil()) return;
@@ -91,7 +94,7 @@ export class Withdrawals {
     }
   }
 
-  /** Call it after the index has judged a record from another node. */
+  /** Call this after the index has judged a record from another node. */
   onReceived(record: CapabilityRecord): void {
     const { index } = this.#host;
     if (record.node !== this.#core.self || index.recordOf(record.agent, record.capability) !== undefined) {

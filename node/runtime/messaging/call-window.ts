@@ -47,7 +47,7 @@ export class CallWindow {
   #sentChars = 0;
   #markedChars = 0;
   #confirmedChars = 0;
-  /** The open marks. One that follows a paced frame names its sender. */
+  /** The open marks. A mark that follows a paced frame names the frame's sender. */
   readonly #marks = new Map<number, { readonly atMs: number; readonly sender: Did | undefined }>();
   /** The number of paced frames of each sender that are held or under way. */
   readonly #pacedCounts = new Map<Did, number>();
@@ -180,7 +180,7 @@ export function isLong({ text }: Pick<OutgoingFrame, 'text'>): boolean {
   return text.length > longCharsMin;
 }
 
-/** The key of the two agents, and then that of the call, if the frame belongs to one. */
+/** The key of the two agents, and then the key of the call, if the frame belongs to a call. */
 function listKeys({ from, frame }: OutgoingFrame): readonly string[] {
   const pair = `${from} ${frame.to}`;
   return 'id' in frame ? [pair, `${pair} ${frame.id}`] : [pair];

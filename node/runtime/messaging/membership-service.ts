@@ -144,7 +144,7 @@ export class MembershipService {
     return entry.from === owner.did && entry.key !== undefined && entry.key !== owner.attachment.sessionKey;
   }
 
-  /** Removes a member. Its writes up to the `leave` stay valid, and later ones are rejected. */
+  /** Removes a member. The member's writes up to the `leave` stay valid, and later writes are rejected. */
   #remove(space: SpaceId, owner: LocalAgent, { id, from }: Envelope): void {
     const { core, handover, memory, spaces } = this.#parts;
     const cuts = memory.made?.cutsOf(space, from as Did) ?? [];

@@ -71,7 +71,7 @@ export function moderate(
   });
 }
 
-/** Plans a member's removal. Its existing knowledge-graph entries stay valid and attributed to it. */
+/** Plans a member's removal. The member's existing knowledge-graph entries stay valid and attributed to it. */
 function planRemoval(
   { core, memory }: MessagingComponents,
   known: Members,

@@ -9,7 +9,7 @@ interface StoredRates {
 }
 
 const bucket = 'pass-rates-1';
-/** One for each requester and skill. The least recently written goes first. */
+/** There is one row for each requester and skill. The least recently written row is dropped first. */
 const rowsMax = 1_000;
 
 /** A script has another DID in each run, so the rates belong to its name and its token. */

@@ -84,7 +84,10 @@ export class Subscriptions {
     }
   }
 
-  /** Handles another node's heads. It never rejects, because that would penalise the node that only forwards them. */
+  /**
+   * Handles another node's heads. The verdict is never `reject`, because that would penalise the node that only
+   * forwards them.
+   */
   admitHeads(origin: NodeId, body: unknown): GossipVerdict {
     const read = headsSchema.safeParse(body);
     if (!read.success) return 'ignore';

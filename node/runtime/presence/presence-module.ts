@@ -78,7 +78,7 @@ export class PresenceModule {
     for (const agent of this.local.list()) sendClockProblem(agent, found);
   }
 
-  /** Call it when an agent has connected. */
+  /** Tells an agent of the current clock problem, if there is any. Call this when the agent has connected. */
   tellClockProblem(agent: LocalAgent): void {
     if (this.#clockProblem !== undefined) sendClockProblem(agent, this.#clockProblem);
   }

@@ -28,13 +28,13 @@ const messageSchema = edgeSchemas.queue.loose();
 const callerSchema = z.object({
   role: z.enum(queueRoles),
   attachment: attachmentSchema.loose(),
-  /** `true` stands for a built-in token, whose key is that of the node. */
+  /** `true` stands for a built-in token, whose key is the node's key. */
   credential: z.union([z.literal(true), credentialSchema]).optional(),
   machine: z.object({ name: z.string(), labels: z.array(z.string()).readonly() }).optional(),
   actsForOthers: z.boolean().optional(),
   partAudience: z.array(z.string()).readonly().optional(),
   isDelegate: z.boolean().optional(),
-  /** Who pays for the tasks that it adds without a pass. */
+  /** Who pays for the tasks that the caller adds without a pass. */
   payer: z.string().optional(),
 });
 export type Caller = z.infer<typeof callerSchema>;

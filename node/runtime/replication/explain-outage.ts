@@ -26,7 +26,7 @@ export interface OutageFacts {
   readonly storeProblem: string | undefined;
   readonly isolation: Isolation | undefined;
   readonly hasWorkStore: boolean;
-  /** This node and those that it is connected to. */
+  /** This node and the nodes that it is connected to. */
   readonly near: readonly NodeId[];
 }
 

@@ -30,7 +30,7 @@ interface Lease {
   renewedAtMs: number;
 }
 
-/** Workers renew after a third of the lease, so the node sends nothing for one that is responsive. */
+/** Workers renew after a third of the lease, so the node sends nothing for a responsive worker. */
 const renewAfterShare = 0.4;
 /** The keepers have no majority or are busy, so the lease may still be valid. */
 const transient: readonly ErrorName[] = ['no-majority', 'keepers-busy'];

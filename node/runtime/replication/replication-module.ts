@@ -160,7 +160,7 @@ export class ReplicationModule {
     return machine?.disk.restored !== undefined && machine.group?.keepers.includes(this.#core.self) === true;
   }
 
-  /** Describes what a forced recovery on this node would continue from. It reads every open task. */
+  /** Describes what a forced recovery on this node would continue from. The method reads every open task. */
   describeReplica(): ReplicaShown {
     const machine = this.made?.machine;
     const { self, transport } = this.#core;

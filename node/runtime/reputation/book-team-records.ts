@@ -13,8 +13,8 @@ export interface BookingComponents {
 }
 
 /**
- * Returns the history's `step`, which tells whether a record was new. A record of an earlier release that has words still
- * counts, under its skills. It is never passed on, and one that arrives now is not stored.
+ * Returns the history's `step`, which tells whether a record was new. A record of an earlier release that has words
+ * still counts, under its skills. Such a record is never passed on, and if it arrives now, it is not stored.
  */
 export function bookTeamRecords(
   { core, onHeld, onWithheld }: BookingComponents,

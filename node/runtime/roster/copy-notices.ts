@@ -19,7 +19,7 @@ const noticeSchema = z.strictObject({
   /** The copy's host name. */
   name: z.string().regex(/^[\w.-]{1,64}$/),
   at: f.unixMs,
-  /** It has got a key of its own, or was uninstalled. */
+  /** The copy has got a key of its own, or was uninstalled. */
   hasEnded: z.boolean(),
   sig: z.string().regex(/^[\w-]{86}$/),
 });
@@ -28,7 +28,7 @@ export type CopyNotice = z.infer<typeof noticeSchema>;
 export const copyForm: RecordForm<CopyNotice> = { domain: 'amp/1/copy', schema: noticeSchema, bytesMax: 512 };
 
 const bucket = 'copy-notices-1';
-/** A copy that stays silent for this long has been switched off. Its service reports it twice a minute. */
+/** A copy that stays silent for this long has been switched off. A running copy's service reports it twice a minute. */
 const lifeMs = 600_000;
 const renewalMs = lifeMs / 4;
 /** One packet holds them, and one key cannot crowd out the notices about another. */

@@ -32,7 +32,7 @@ const sourcesPerPage = 1_000;
 /** Lists machines in the order of their DIDs, after the DID `after`. */
 export function listMachines(parts: Parts, viewer: MachineViewer, after: string) {
   const { core, roster, capabilities } = parts;
-  // Whoever lists the machines is about to ask them, and should not have to dial them again next time.
+  // A caller that lists the machines is about to ask them, and should not have to dial them again next time.
   core.transport.reserveConnections(roster.entries.size);
   roster.isAsked = true;
   const watched = roster.listWatched();
@@ -155,7 +155,7 @@ function describeSource(parts: Parts, { node, ...source }: KnownSource, isUnwatc
   return { ...source, identity: core.instances.find(agent)?.identity, isOnline: isOnline() };
 }
 
-/** As in a search: an agent finds the sources of its own environment, and the folders of the default one. */
+/** As in a search: an agent finds the sources of its own environment, and the folders of the default environment. */
 function isInEnvironment(source: KnownSource, viewer: MachineViewer): boolean {
   const environment = environmentOf(source.name);
   return environment === environmentOf(viewer.name) || (environment === '' && isOwnerRecord(source));

@@ -18,7 +18,7 @@ export const overflowBytesMax = 700 * 1024;
 
 const words = z.array(z.string().max(64)).max(32);
 const sourceSchema = z.strictObject({
-  /** The agent's own signature that it runs on this machine. It also saves the asker a DHT lookup. */
+  /** The agent's own signature that it runs on this machine. The attachment also saves the asker a DHT lookup. */
   attachment: attachmentSchema,
   capability: f.name,
   tags: words,
@@ -61,7 +61,7 @@ export const isOwnerRecord = ({ tags = [] }: Pick<CapabilityRecord, 'tags'>) =>
 export const isSourceRecord = (record: CapabilityRecord) =>
   record.withdrawn !== true && (isOwnerRecord(record) || record.tags?.includes(sourceSkill.tag) === true);
 
-/** Every agent with skills is a tool server too. Those may be thousands, and are found by a search. */
+/** Every agent with skills is a tool server too. There may be thousands of such agents, so a search finds them. */
 export const isOfferRecord = ({ capability, tags = [] }: CapabilityRecord) =>
   tags.includes(modelsTag) ||
   tags.includes(assistantTag) ||

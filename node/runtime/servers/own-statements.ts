@@ -40,7 +40,7 @@ export function keepOwnStatements(
     return keep('admissions', ({ node, admitted }) => admitted === false || core.servers.has(String(node)));
   }
 
-  // In the DHT, a server holds the records of others, and answers searches with them.
+  // In the DHT, a server holds the records of other nodes, and answers searches with them.
   if (machine !== 'index' || body.kind === 'ranked') return packet;
   if (body.kind === 'beacons') {
     return keep('beacons', ({ bytes }) => tokens.admissions.admits(readNode(beaconForm, bytes)));

@@ -87,8 +87,8 @@ export class ServerBoundary implements TransportGuard {
   // Both directions.
 
   /**
-   * A keeper that has become a server votes until the group has replaced it, or the group could lose its quorum. It then
-   * still hears who the keepers are, which makes it delete its copy.
+   * A keeper that has become a server votes until the group has replaced it, because otherwise the group could lose
+   * its quorum. The server then still hears who the keepers are, which makes it delete its copy.
    */
   mayReplicate(from: NodeId, to: NodeId, bytes: Uint8Array): boolean {
     const { core, keeping } = this.#parts;

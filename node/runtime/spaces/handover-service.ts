@@ -269,7 +269,8 @@ export class HandoverService {
   // Held messages.
 
   /**
-   * Returns true if the message is held. Its `take` is then called later, in order. `about` identifies it in events.
+   * Returns true if the message is held. The message's `take` is then called later, in order. `about` identifies
+   * the message in events.
    */
   hold(agent: LocalAgent, space: SpaceId, message: Held): boolean {
     const hold = this.#heldFor(agent.did, space);

@@ -8,7 +8,7 @@ const bucket = 'manifests-1';
 /** SQLite reads a whole row to compare its key, so one large row would slow the search for its neighbours. */
 const rowCharsMax = 8_000;
 
-/** Call it after the node's last event. */
+/** Stores a manifest with the number of the latest event. Call this after the node's last event. */
 export function saveManifest({ turn, events, mesh }: PeerCore, name: string, manifest: object): void {
   const text = JSON.stringify({ mesh, eventSeq: events.lastSeq, manifest });
   for (let at = 0; at < text.length; at += rowCharsMax) {

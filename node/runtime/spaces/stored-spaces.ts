@@ -1,6 +1,6 @@
 /**
- * Reads spaces from the store. Every job leaves a closed space, so only the latest ones are in memory. The others are
- * archived: their rows stay where they are, and are read on demand.
+ * Reads spaces from the store. Every job leaves a closed space, so only the latest closed spaces are in memory.
+ * Older spaces are archived: their rows stay where they are, and are read on demand.
  */
 import type { SpaceId } from '../../../protocol/brand.ts';
 import { compareText } from '../../../protocol/bytes.ts';

@@ -16,7 +16,7 @@ interface StatedPayer extends PayerTerms {
   readonly expiresAt: number;
 }
 
-/** Who pays for a token's own requests, and the key that signs for it if that is not the node's. */
+/** Who pays for a token's own requests, and the key that signs for the token if that is not the node's key. */
 interface Holder {
   readonly name: string | undefined;
   readonly key?: TokenKey | undefined;

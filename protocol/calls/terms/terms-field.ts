@@ -64,7 +64,7 @@ export interface CarriedTerms {
   readonly tracestate?: string | undefined;
 }
 
-/** The same fields, for the schema of a message. One that is invalid counts as absent. */
+/** The same fields, for the schema of a message. An invalid field counts as absent. */
 export const carriedTermsShape = {
   terms: termsSchema.optional().catch(undefined),
   tracestate: z.string().optional().catch(undefined),

@@ -72,7 +72,7 @@ export interface RequestFacts {
 export interface Fault {
   readonly status: number;
   readonly message: string;
-  /** As the provider has sent it. */
+  /** The error as the provider sent it. */
   readonly error?: Json;
 }
 
@@ -126,7 +126,7 @@ export interface ModelApi {
   readonly keyHeader?: string;
   /** The only headers of a caller that reach the server. */
   readonly requestHeaders: readonly string[];
-  /** The server's headers that reach the caller, besides those of all APIs. */
+  /** The server's headers that reach the caller, besides the headers that all APIs share. */
   readonly replyHeaders: readonly string[];
   /** The data of a stream's last event, if that is no JSON. */
   readonly endMarker?: string;

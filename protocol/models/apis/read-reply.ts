@@ -14,7 +14,7 @@ export type ReplyReader = ReturnType<typeof createReplyReader>;
 
 /** One server-sent event or comment. */
 interface ReadEvent {
-  /** As the server has sent it. */
+  /** The event's text as the server sent it. */
   readonly text: string;
   readonly data: Json;
 }
@@ -97,7 +97,7 @@ export function answerOf({ calls, text }: Completion): string {
   const called = [...calls.values()]
     .map(({ name, input }) => ({ name, arguments: parseJson(input || '{}') ?? input }))
     .sort((a, b) => compareText(a.name, b.name));
-  return called.length === 0 ? text : JSON.stringify(called.length === 1 ? called[0] : called);
+  if (called.length === 0) return text; return JSON.stringify(called.length === 1 ? called[0] : called);
 }
 
 /** Says why a reply that has not failed is still no answer. Asking again would not help. */

@@ -73,7 +73,7 @@ export const responses: ModelApi = {
 };
 
 const isResult = ({ type }: Json) => isText(type) && /_(output|response)$/.test(type);
-/** Each kind of tool has its own type of item. Those that the caller runs have a `call_id`. */
+/** Each kind of tool has its own type of item. The tools that the caller runs have a `call_id`. */
 const isCall = (item: Json) => isText(item.call_id) && !isResult(item);
 
 const listItems = ({ input }: RequestFields) =>

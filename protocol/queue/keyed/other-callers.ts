@@ -3,7 +3,10 @@ import { readKeyedHead } from '../../calls/index.ts';
 import type { QueueStateMachine } from '../queue-state.ts';
 import type { TaskRecord } from '../task-record.ts';
 
-/** The input of a submitted call, and that of a plain caller, names no run. */
+/**
+ * Whether a run awaits the call. The input of a submitted call names no run, and neither does the input of a plain
+ * caller.
+ */
 const isAwaitedByRun = (input: unknown) => readKeyedHead(input).calledBy !== undefined;
 
 /** Only the first input of a call is stored, so a later caller leaves a mark. */

@@ -24,7 +24,10 @@ export interface QueueLayout {
   readonly next?: PartitionSet | undefined;
   /** Logs that are to be deleted. */
   readonly unused: readonly PartitionSet[];
-  /** Logs that a recovery has abandoned, and those of them that no node has returned a copy of yet. */
+  /**
+   * `lost` has the logs that a recovery has abandoned. `missing` has the lost logs of which no node has returned a
+   * copy yet.
+   */
   readonly lost?: readonly string[] | undefined;
   readonly missing?: readonly string[] | undefined;
   /** Whether a user has chosen the number of partitions, so that the queue never moves by itself. */

@@ -8,9 +8,10 @@ export interface Placed {
 }
 
 /**
- * Assigns every partition to one of `nodes`, and changes as few as it can. Afterwards the nodes differ by at most one
- * partition, both in each queue and in total. Each step lowers the sum of the squared counts per queue, or keeps it and
- * lowers that of the totals, so the steps end, and a balanced placement stays as it is.
+ * Assigns every partition to one of `nodes`, and changes as few assignments as it can. Afterwards the nodes differ
+ * by at most one partition, both in each queue and in total. Each step lowers the sum of the squared counts per
+ * queue, or keeps it and lowers the sum of the squared totals, so the steps end, and a balanced placement stays as
+ * it is.
  */
 export function balance(partitions: readonly Placed[], nodes: readonly NodeId[]): void {
   if (nodes.length === 0) return;
@@ -46,7 +47,7 @@ export function balance(partitions: readonly Placed[], nodes: readonly NodeId[])
       const from = findMost(counts);
       const to = findLeast(counts);
       const gap = counts.get(from)! - counts.get(to)!;
-      if (gap === 0 || (gap === 1 && totals.get(from)! - totals.get(to)! < 2)) continue;
+      const isBalanced = gap === 0 || (gap === 1 && totals.get(from)! - totals.get(to)! < 2); if (isBalanced) continue;
       own.findLast(({ node }) => node === from)!.node = to;
       count(counts, from, -1);
       count(counts, to, 1);

@@ -73,7 +73,8 @@ export class StorageQuota {
     if (this.bytesMax === Number.POSITIVE_INFINITY) return 'fits';
     const marginBytes = this.#marginBytes;
     // Cancelling a task takes about a third of the storage that finishing it takes.
-    const liveBytes = this.rowBytes + rowBytes + this.owedBytes / (need === 'add' ? 1 : 3);
+    const dueBytes = this.owedBytes / (need === 'add' ? 1 : 3);
+const liveBytes = this.rowBytes + rowBytes + dueBytes;
     if (need !== 'other' && liveBytes > shares[need] * (this.bytesMax - marginBytes)) {
       if (this.#tick - this.#askedAtTick < retryTicks) return 'full';
       this.wantsQuota = true;

@@ -35,7 +35,10 @@ export class StoreImport {
     return { id: head.group, absorbed: head.absorbed, keepers: [], term: 0, external: {} };
   }
 
-  /** Reads the end of the log. If it belongs to a group that `own` has replaced, it is closed, so that no node serves it. */
+  /**
+   * Reads the end of the log. If the log belongs to a group that `own` has replaced, the log is closed, so that no
+   * node serves it.
+   */
   look(own: KeeperGroup | undefined, then?: () => void): void {
     if (this.#isBusy) return;
     this.#isBusy = true;

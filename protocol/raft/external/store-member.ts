@@ -20,7 +20,10 @@ export class StoreMember implements LogMember {
   #isCurrent = false;
   #isStopped = false;
   #silentTicks = 0;
-  /** While positive, entries of the current term do not show that its leader is alive. It may have sent them earlier. */
+  /**
+   * While this count is positive, entries of the current term do not show that its leader is alive. The leader may
+   * have sent them earlier.
+   */
   #suspicionTicks = 0;
   #leader: NodeId | undefined;
   leadership: StoreLeader | undefined;
@@ -72,7 +75,7 @@ export class StoreMember implements LogMember {
     if (this.leadership !== undefined) this.leadership.hasEnded = true;
   }
 
-  /** Followers poll once per tick. They apply entries only that often, and it lets them read in batches. */
+  /** Followers poll once per tick. Followers apply entries only that often, and polling lets them read in batches. */
   tick(chance: number, atMs: number): void {
     if (this.leadership !== undefined) return this.leadership.tick();
     if (++this.#silentTicks >= keeperTicks.silence) this.#leader = undefined;

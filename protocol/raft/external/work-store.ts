@@ -69,8 +69,9 @@ export interface WorkStore {
   /** Returns the next few entries. They start after `from` if that entry has been trimmed. */
   read(from: number): Promise<StoreStatus & { readonly entries: readonly StoredEntry[] }>;
   /**
-   * Appends the entry only if it is the next one. Resolves with true once it is durable at that index, also when an
-   * earlier call stored it, and with false if another entry has the index or the log ends before it.
+   * Appends the entry only if it is the next in the log. Resolves with true once the entry is durable at that
+   * index, also when an earlier call stored it, and with false if another entry has the index or the log ends
+   * before that index.
    */
   append(stored: StoredEntry, padding?: Padding): Promise<boolean>;
   /** Deletes the entries before `index`. */
@@ -85,7 +86,7 @@ export interface WorkStore {
   dropFiles(isNeeded: (sha256: string) => boolean): Promise<void>;
   /** Deletes a file that no row will name again. Without this method, it stays until `dropFiles`. */
   deleteFile?(sha256: string): Promise<void>;
-  /** Returns a further log of this store, with files of its own. Its first append creates it. */
+  /** Returns a further log of this store, with files of its own. The first append creates the log. */
   openLog(name: string, description: string): WorkStore & { destroy(): Promise<void> };
 }
 

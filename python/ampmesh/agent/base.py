@@ -91,7 +91,10 @@ class AgentBase(Handlers, Steps):
     def skill(
         self, skill: Skill[In, Out], **options: "Unpack[HandlerOptions]"
     ) -> Callable[[Implementation[In, Out]], Callable[..., Any]]:
-        """Register the handler of a typed skill. It gets the input, and the `Task` if it has a second parameter."""
+        """Register the handler of a typed skill.
+
+        The handler gets the input, and the `Task` if it has a second parameter.
+        """
         if self._joined:
             raise misuse(f"Before the agent joins, add its skills. To change one, define and start a new {self.name}.")
         if not isinstance(skill, Skill) or skill.name in [capability.id for capability in self._skills]:

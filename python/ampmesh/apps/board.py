@@ -27,7 +27,7 @@ PATH_CHARS_MAX = 510
 class BoardTask:
     id: str
     state: str
-    """One of ready, held, blocked and landed."""
+    """The task's state: "ready", "held", "blocked" or "landed"."""
     title: str
     paths: list[str]
     after: list[str]
@@ -37,7 +37,10 @@ class BoardTask:
 
 @dataclass
 class HeldTask:
-    """A claimed task. Its lease is renewed until you pass it on. Methods raise AMP-2008 once the lease has ended."""
+    """A claimed task.
+
+    The lease is renewed until you pass the task on. Methods raise AMP-2008 once the lease has ended.
+    """
 
     id: str
     fencing: int
@@ -59,7 +62,7 @@ class HeldTask:
         """Pass a branch or commit to the merge queue. The task closes when it lands."""
         self._step += 1
         payload = await self._board._bundle_work(commit)
-        # The commits may continue those of a sandboxed worker.
+        # The commits may continue the commits of a sandboxed worker.
         if self._needs_sandbox:
             payload["value"]["needsSandbox"] = True
         await self._board._report("checkpoint", self.id, self.fencing, step=self._step, **payload)

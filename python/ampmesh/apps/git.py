@@ -49,7 +49,7 @@ def has_commit(repository: str, commit: str) -> bool:
 
 
 def create_bundle(repository: str, tip: str, base: str | None) -> bytes:
-    """The history of `tip` without that of `base`."""
+    """The history of `tip` without the history of `base`."""
     signature = "# v3 git bundle\n@object-format=sha256" if len(tip) == 64 else "# v2 git bundle"
     header = f"{signature}\n" + (f"-{base}\n" if base else "") + f"{tip} HEAD\n\n"
     revisions = f"{tip}\n" + (f"^{base}\n" if base else "")

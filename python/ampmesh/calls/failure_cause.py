@@ -23,7 +23,7 @@ CAUSE_MARK = "amp/cause"
 MARK = "_ampmesh_cause"
 # No node, no majority, busy keepers, an overloaded worker, full queues, and a failed store.
 MESH_CODES = ("AMP-1503", "AMP-2001", "AMP-2007", "AMP-1431", "AMP-2005", "AMP-1301")
-# With these statuses, a provider refuses one request, and would refuse it again.
+# With these statuses, a provider refuses one request, and would refuse that request again.
 REQUEST_STATUSES = (400, 413, 422)
 # A gateway finds no server, or the provider is overloaded. 498 is Groq's, and 529 Anthropic's.
 OUTAGE_STATUSES = (498, 502, 503, 529)
@@ -47,7 +47,7 @@ def mark_cause[Marked: BaseException](error: Marked, cause: Message | None) -> M
 
 
 def cause_of(error: BaseException | None) -> Message | None:
-    """The cause of an error that a handler has caught or raised, or that of the failed call behind it."""
+    """The cause of an error that a handler has caught or raised, or the cause of the failed call behind it."""
     for link in list_causes(error) if error else []:
         if not isinstance(link, AmpError):
             cause = read_cause(vars(link).get(MARK))

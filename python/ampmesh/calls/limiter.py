@@ -58,8 +58,10 @@ class Loan:
     borrower: str | None
     """A caller, or the id of a trace. If `None`, the slot is lent to all callers."""
     admitted: set[str]
-    """The callers that used the slot while it was lent to all. They may use the handler's later loans at once,
-    because the reader of the handler's stream may be waiting for them again.
+    """The callers that used the slot while it was lent to all.
+
+    These callers may use the handler's later loans at once, because the reader of the handler's stream may be
+    waiting for them again.
     """
     paused_at: float = math.inf
     """When the lending handler's stream began to wait for its reader."""

@@ -21,9 +21,12 @@ class Claim:
     skill: str | None = None
     """Skills that share their places keep their own durations."""
     origins: tuple[str | None, ...] = ()
-    """The work's caller, and the id of its trace. Either may have borrowed a place."""
+    """The work's caller, and the id of its trace. Either of the two may have borrowed a place."""
     on_queued: Callable[[Callable[["Refusal"], None]], Callable[[], None]] | None = None
-    """If it has to wait, this gets a function that refuses it. Its result is called when it leaves the queue."""
+    """If the work has to wait, this gets a function that refuses it.
+
+    The function that it returns is called when the work leaves the queue.
+    """
     is_lender: bool = False
     """The work resumes on the place that it has lent."""
     ends_at: float = math.inf

@@ -34,7 +34,10 @@ class _Offer:
 
 
 class Vacancies:
-    """`is_closed` holds while the worker stops or fails. One that fails quickly would attract everything."""
+    """`is_closed` holds while the worker stops or fails.
+
+    A worker that fails quickly would otherwise attract all work.
+    """
 
     def __init__(self, terms: str | None, describe: Callable[[], PlaceCounts], is_closed: Callable[[], bool]) -> None:
         self._terms = terms
@@ -76,7 +79,7 @@ class Vacancies:
             self._requests.remove(request)
 
     def note_start(self) -> None:
-        """Call it when work has taken a place."""
+        """Counts a start, and uses up one offer. Call this when work has taken a place."""
         self._started_count += 1
         if not self._offers:
             return
@@ -85,7 +88,7 @@ class Vacancies:
             asyncio.get_running_loop().call_later(QUICK_FAILURE_SECONDS, self.note_free)
 
     def note_free(self) -> None:
-        """Call it when a place may be free. The work that has waited longest gets it."""
+        """Offers free places to the work that has waited longest. Call it when a place may have become free."""
         if not (requests := [pending for pending in self._requests if not pending.offered.done()]):
             return
         now = time.monotonic()

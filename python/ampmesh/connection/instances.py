@@ -34,7 +34,7 @@ def list_by_name(agents: list[Message], name: str) -> list[Message]:
 
 
 def list_serving(instances: list[Message]) -> list[Message]:
-    """The instances that can best take work. One that is stopping has withdrawn its capabilities."""
+    """The instances that can best take work. An instance that is stopping has withdrawn its capabilities."""
 
     def rank(instance: Message) -> tuple[bool, bool]:
         return instance["isOnline"], bool(instance["capabilities"])

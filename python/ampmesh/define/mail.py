@@ -14,7 +14,7 @@ from ..protocol.moves import MOVABLE_MARK, REFUSAL_MARK, MoveScope, read_refusal
 from ..protocol.wire import CALL_MARK, RESUMED_MARK, AmpError, Content, Message, new_id, now_ms
 from .directory import Peer, list_agents
 
-# As text, with its escapes, it stays below the 64 KiB of a message's string.
+# The largest inline value. As text with escapes, such a value stays below the 64 KiB of a message's string.
 INLINE_BYTES_MAX = 24 * 1024
 
 

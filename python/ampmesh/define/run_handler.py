@@ -56,7 +56,7 @@ class Reply[Value]:
         self.task = asyncio.ensure_future(self._run(replace(scope, ends_at=None, on_cost=self._note_cost), run))
 
     def drop(self, has_requester_left: bool = False) -> None:
-        """Call it when the requester no longer waits."""
+        """Marks the handler as unwanted, and cancels it now or later. Call this when the requester no longer waits."""
         if self._life.is_unwanted:
             return
 
@@ -90,7 +90,7 @@ class Reply[Value]:
     def _note_cost(self, wait: object, is_open: bool) -> bool:
         """Returns whether the reply is cancelled. Any thread can call it."""
         (self._costs.add if is_open else self._costs.discard)(wait)
-        # All replies for one account get its reports, so one that has asked nobody did not cause them.
+        # All replies for one account get the account's reports, so a reply that has asked nobody did not cause them.
         if is_open and self._life.has_asked_others:
             self._life.has_had_cost = True
         if is_open and self._life.is_unwanted:

@@ -51,13 +51,16 @@ class Workload(WorkTracker):
 
     @asynccontextmanager
     async def voting(self) -> AsyncIterator[None]:
-        """Marks a ballot. Its vote already waits for it, so it still begins after `drain`."""
+        """Marks a ballot. The vote already waits for the ballot, so the ballot still begins after `drain`."""
         await self._takes_ballots.wait()
         with _mark_running(self._ballots):
             yield
 
     def offering(self) -> AbstractContextManager[None]:
-        """Marks an `on_broadcast`. One that nobody awaits any more can run for minutes, so `drain` limits its wait."""
+        """Marks a running `on_broadcast`.
+
+        A handler that nobody awaits any more can run for minutes, so `drain` limits its wait.
+        """
         return _mark_running(self._offers)
 
     async def drain(self) -> None:

@@ -36,7 +36,7 @@ class Life:
     has_asked_others: bool = False
     """The handler has waited for an agent, an LLM or a person."""
     answered_at: int | None = None
-    """When the latest of those waits ended."""
+    """When the handler's latest wait for an agent, an LLM or a person ended."""
     has_failed_wait: bool = False
     """One of the handler's waits has failed, or was cancelled."""
     has_had_cost: bool = False
@@ -78,7 +78,7 @@ class Scope:
     on_cost: Callable[[object, bool], bool] | None = None
     """Learns that a wait for an LLM or a person begins or ends. Returns whether the handler is cancelled."""
     keys: tuple[str, ...] = ()
-    """The keys, as `state/key`, that this handler and those that wait for it hold."""
+    """The keys, as `state/key`, that this handler and the handlers that wait for it hold."""
     approvers: tuple[str, ...] = ()
     """Those of the handler's skill."""
     journal: "Journal | None" = None

@@ -31,7 +31,10 @@ class SharedEvent:
     key: str
     """Names the handler and the event, in the same way on all replicas."""
     at: float
-    """Orders the events with one key, such as the deposits of a trace. Handling one covers those before it."""
+    """Orders the events with one key, such as the deposits of a trace.
+
+    Handling an event also covers the earlier events.
+    """
     run: Callable[[], Awaitable[None]]
     kept_at: float = field(default_factory=lambda: time.monotonic())
 
@@ -114,13 +117,15 @@ class SharedEvents:
         while self._kept:
             await asyncio.sleep(REVIEW_SECONDS)
             due = [event for event in self._kept.values() if time.monotonic() - event.kept_at >= REVIEW_SECONDS]
-            # A replica that does not answer may still run the events. It is asked again until it counts as offline.
+            # A replica that does not answer may still run the events. That replica is asked again until it counts as
+            # offline.
             with suppress(AmpError):
                 for start in range(0, len(due), BATCH_MAX):
                     await self._review(due[start : start + BATCH_MAX])
 
     async def _review(self, events: Sequence[SharedEvent]) -> None:
-        """If no replica runs an event or has done it, those that keep it choose one among them."""
+        """If no replica is running an event or has finished it, the replicas that keep the event choose which runs it.
+        """
         asked = [{"key": shared.key, "at": shared.at} for shared in events]
         others = await self._list_others()
         replies = await asyncio.gather(*(self._ask(did, asked) for did in others))

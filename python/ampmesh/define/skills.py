@@ -54,7 +54,7 @@ class TimedBid:
     seconds: float = 0
     """The longest time that it needs. 0 promises nothing."""
     price: float | None = None
-    """What one attempt costs, in any unit that all bidders of the skill share. It counts with `prefer="price"`."""
+    """The price of one attempt, in any unit that all bidders of the skill share. It counts with `prefer="price"`."""
 
 
 @dataclass(frozen=True)
@@ -221,7 +221,7 @@ class Bidder:
         head = {"to": cfp["from"], "task": cfp["task"]}
         found = {text: own for text in called if (own := await self._find_for_bid(text, cfp))}
         if not called and self.workers and self._on_bid is not None:
-            # Without `skills`, the content says what is wanted.
+            # If the call for bids names no `skills`, its content describes the wanted work.
             called = [as_text(cfp.get("content", ""))[:500]]
             nearest = await self.choose(called[0], self.workers)
             found = {} if nearest.must_be_named else {called[0]: nearest}
@@ -253,7 +253,10 @@ class Bidder:
         await self._connection.send(type="bid", confidence=confidence, ext=ext, **head)
 
     async def _find_for_bid(self, text: str, cfp: Message) -> Capability | None:
-        """Only an auction can give its winner a key, so only it gets a bid for a skill with state that it names."""
+        """Only an auction can give its winner a key.
+
+        So a skill with state bids only in an auction that names the skill.
+        """
         may_have_key = AUCTION_MARK in cfp.get("context", {}) and read_label(text)
         return await self._find_allowed(text, self.skills if may_have_key else self.workers)
 

@@ -7,7 +7,7 @@ from contextlib import contextmanager
 from ..calls.limiter import Refusal
 
 WAITING_BYTES_MAX = 128 * 1024 * 1024
-# Of the limit. A caller whose inputs wait already leaves the rest to others.
+# The share of the limit that a caller may fill if it already has waiting inputs. The rest is left for other callers.
 REPEATED_SHARE = 7 / 8
 
 

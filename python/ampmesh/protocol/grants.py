@@ -16,7 +16,7 @@ ROUNDING = 1e-9
 
 
 def decide_grant(wanted: Amounts, free: Amounts, is_held: bool) -> dict[str, float] | Literal["held", "used-up"]:
-    """A call that does not fit waits for the running ones. Then it gets what is left, and runs alone."""
+    """A call that does not fit waits for the running calls. It then gets the rest of the budget, and runs alone."""
     left = {kind: free.get(kind, math.inf) + ROUNDING for kind in SIZE_KINDS}
     if all(wanted.get(kind, 0) <= left[kind] for kind in SIZE_KINDS):
         return narrow_grant(wanted, {})

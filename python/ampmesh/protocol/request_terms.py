@@ -30,5 +30,5 @@ class RequestTerms:
         return replace(self, origin=None, consent=False)
 
     def id_in(self, traceparent: object) -> str | None:
-        """The id by which a worker counts a job's budget and lends a slot. It is usually that of the trace."""
+        """The id by which a worker counts a job's budget and lends a slot. It is usually the trace's id."""
         return self.request_id or (traceparent[3:35] if isinstance(traceparent, str) else None)

@@ -23,7 +23,7 @@ MARK_LENGTH = 8
 
 type TermsForm = Literal["typed", "text", "both"]
 
-# For each field on the wire: the attribute that holds it, and its type.
+# For each field on the wire: the attribute that holds the field, and the field's type.
 type Fields = Mapping[str, tuple[str, type]]
 ACCOUNT_FIELDS: Fields = {
     "requester": ("requester", str),

@@ -23,7 +23,7 @@ def hold_seconds_of(note: Message) -> float:
 
 
 class RequestListeners:
-    """The open listeners of one agent, and its calls to those of others."""
+    """The open listeners of one agent, and its calls to the listeners of other agents."""
 
     def __init__(self, outgoing: OutgoingCalls) -> None:
         self.connection = outgoing.connection
@@ -32,7 +32,8 @@ class RequestListeners:
         self._outgoing = outgoing
         # Callers that share an idempotency key share an id.
         self._by_id: dict[str, list[Listener]] = {}
-        # By id: the open questions. They are released when a listener comes or goes, so that they find the latest one.
+        # By id: the open questions. They are released when a listener comes or goes, so that they find the latest
+        # listener.
         self._questions: dict[str, Holders] = {}
         self._pulses = Pulses(self._send_pulse)
 

@@ -28,7 +28,7 @@ FUNCTION_FIELDS = ("__code__", "__defaults__", "__kwdefaults__")
 
 @dataclass(frozen=True)
 class HandlerRequest:
-    """Only a handler with a user or a listener has one."""
+    """The context of a request. Only a handler with a user or a listener has this context."""
 
     origin: Origin
     asker: str
@@ -89,7 +89,10 @@ def acting_for(begun_in: Scope | None) -> AbstractContextManager[None]:
 
 
 def agreeing_with(made_in: Scope | None) -> AbstractContextManager[None]:
-    """Wraps each use of a tool or a client. One that a handler has made belongs to that handler's request."""
+    """Wraps each use of a tool or a client.
+
+    A tool or client that a handler has made belongs to that handler's request.
+    """
     ambient = peek_scope()
     if made_in is None:
         return nullcontext()
@@ -118,7 +121,10 @@ def choose_scope(scope: Scope) -> Scope:
 
 
 class _BindingFunction:
-    """An `async def` would learn only who awaits it, and not who has called it. To `inspect`, this is still one."""
+    """An `async def` would learn only who awaits it, and not who has called it.
+
+    `inspect` still sees this wrapper as an `async def`.
+    """
 
     def __init__(self, function: Callable[..., Coroutine[Any, Any, Any]]) -> None:
         functools.update_wrapper(self, function, (*functools.WRAPPER_ASSIGNMENTS, *FUNCTION_FIELDS))

@@ -6,7 +6,10 @@ from .ownership import HandlerRequest, find_own_scope
 
 
 def read_request() -> HandlerRequest | None:
-    """The request for which the running code acts. It warns if that has lost one."""
+    """The request for which the running code acts.
+
+    Warns if the code runs outside its handler's task, and so has lost the request.
+    """
     scope = read_scope()
     if scope is None or scope.request is None:
         return None

@@ -26,7 +26,7 @@ class PartsRequest:
 
     @asynccontextmanager
     async def open(self, connection: Connection, account: Account, lasting_id: str | None) -> AsyncIterator[Origin]:
-        """Yields what the parts carry. Their open questions stop the clock of the account."""
+        """Yields the origin that the parts carry. The parts' open questions stop the clock of the account."""
         origin = await add_user(connection, self.inherited, self.options.user)
         if not (self.takes_questions or self.options.is_listening):
             yield origin

@@ -63,7 +63,7 @@ class RunReporter:
                 self._sending = self._listeners.connection.spawn(self._drain())
 
     def show_partial(self, text: str) -> None:
-        """Shows the whole text so far. One that does not continue the previous text replaces it."""
+        """Shows the whole text so far. A text that does not continue the previous text replaces it."""
         if not self._is_closed:
             self._next_partial = text
             self._start_sending()

@@ -19,7 +19,7 @@ class _OpenRun:
 
 
 class RunWatcher:
-    """`own_run` is that of the listening handler, which is no part of its own stream."""
+    """`own_run` is the run of the listening handler, which does not appear in that handler's stream."""
 
     def __init__(self, on_event: Callable[[Message], None], own_run: str | None = None) -> None:
         self._on_event = on_event
@@ -37,7 +37,7 @@ class RunWatcher:
         if self._knows(id) or parent in (None, self._own_run) or self._knows(parent):
             return self._show(report)
 
-        # A run's first report can overtake that of its parent.
+        # A run's first report can overtake the first report of its parent.
         if parent not in self._held:
             self._held[parent] = ([], asyncio.get_running_loop().call_later(HOLD_SECONDS, self._release, parent))
         self._held[parent][0].append(report)

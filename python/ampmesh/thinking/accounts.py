@@ -35,7 +35,7 @@ class Accounts:
         self._connection = outgoing.connection
         self._open: dict[str, Account] = {}
         self._closed: dict[str, Account] = {}
-        """Those that still answer for leftover work, the oldest first."""
+        """The closed accounts that still answer for leftover work, the oldest first."""
         self._connection.reporter = Reporter(outgoing, self.answer)
         self._connection.listeners.add(self._on_mail)
 
@@ -165,7 +165,10 @@ async def _make_lasting(account: Account, budget: Mapping[str, Any], records: In
 
 
 def _estimate_call(spent: Mapping[str, float]) -> dict[str, float]:
-    """A record counts the call that it admits, without its size. If it has no size at all, later calls supply one."""
+    """A record counts the call that it admits, without its size.
+
+    If the record has no size at all, later calls supply the size.
+    """
     if spent["tokens"] == 0:
         return {"calls": 1}
     return {kind: spent[kind] / max(1, spent["calls"] - 1) for kind in SIZE_KINDS}

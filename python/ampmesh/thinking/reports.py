@@ -89,7 +89,7 @@ class Reporter:
                 self._unreachable.pop(account.id, None)
             return delivery
 
-        # Without a budget, work that outlives its requester waits for it only once.
+        # Without a budget, work that outlives its requester waits for the unreachable account only once.
         if account.id not in self._unreachable or (account.is_awaited and report["step"] == "ask"):
             return await deliver_and_note()
         self._connection.spawn(deliver_and_note())
@@ -153,7 +153,7 @@ def heir_of(listed: Message) -> str:
 
 
 async def report_unknown(connection: Connection, scope: Scope | None = None) -> None:
-    """Lists the running handler's agent as one whose spending is unknown. Any thread can call it."""
+    """Reports that the spending of the running handler's agent is unknown. Any thread can call it."""
     scope = scope or read_scope()
     if scope is not None and not scope.life.is_usage_unknown:
         scope.life.is_usage_unknown = True
@@ -161,7 +161,7 @@ async def report_unknown(connection: Connection, scope: Scope | None = None) -> 
 
 
 async def report_lost(connection: Connection, account: AccountAddress | None, name: str) -> None:
-    """Lists an agent whose reports, or those of its nested work, may be missing."""
+    """Tells the account that reports of this agent, or of its nested work, may be missing."""
     if account:
         report = {"step": "end", "thought": new_id(), "name": name, "isUnknown": True}
         sending = asyncio.run_coroutine_threadsafe(connection.reporter.send(account, report), connection.loop)

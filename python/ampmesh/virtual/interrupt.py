@@ -28,7 +28,7 @@ def interrupting_hangs(world: World) -> Iterator[None]:
             raise asyncio.CancelledError
 
     def interrupt_main(thread: int) -> None:
-        """A signal also ends a blocking call. It is repeated until it meets the user's code."""
+        """A signal also ends a blocking call. The signal is repeated until it hits the user's code."""
         nonlocal is_due
         is_due = True
         for _ in range(SAMPLES_MAX):

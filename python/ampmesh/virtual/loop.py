@@ -26,7 +26,7 @@ class NumberedTask(asyncio.Task[Any]):
 
 
 class ReadyQueue(deque[asyncio.Handle]):
-    """The callbacks that run next. Those of a frozen or crashed agent are held back."""
+    """The callbacks that run next. The callbacks of a frozen or crashed agent are held back."""
 
     def __init__(self, wake: Callable[[], None]) -> None:
         super().__init__()

@@ -138,7 +138,7 @@ def _patch_threads(patches: Patches) -> None:
 
         return submit_really(pool, run_on_own_machine)
 
-    # The versions in Python are built on `Lock`, unlike those in C.
+    # The versions in Python are built on `Lock`, unlike the versions in C.
     patches.set(threading, "Lock", Lock)
     patches.set(threading, "_allocate_lock", Lock)
     patches.set(threading, "_CRLock", None)

@@ -81,7 +81,7 @@ class Program:
         self._world = World(open(EVENTS_DESCRIPTOR, "rb"), open(ACTIONS_DESCRIPTOR, "wb"), self._fail)
         self._nodes = list_nodes(self._world)
         self._agents: list[Agent] = []
-        # The agents' keys follow from the seed, so they must never mix with real ones.
+        # The agents' keys follow from the seed, so they must never mix with real keys.
         self._home = tempfile.mkdtemp(prefix="ampmesh-sim-")
 
     def run(self) -> None:

@@ -10,7 +10,8 @@ from ..protocol.wire import AmpError
 from .frames import find_place, list_called_modules
 from .world import World
 
-# As in sim/scenario/run-thread.ts, it counts checks instead of time, so that a suspended computer does not trigger it.
+# As in sim/scenario/run-thread.ts, the watchdog counts checks instead of time, so that a suspended computer does not
+# trigger it.
 CHECK_SECONDS = 1
 CHECKS_MAX = 20
 # A large library can take much longer to load.

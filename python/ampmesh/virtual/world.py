@@ -29,7 +29,7 @@ DELAY_SECONDS_MAX = 366 * 86_400
 
 @dataclass
 class Process:
-    """One life of an agent. Its tasks and threads inherit it."""
+    """One run of an agent, from its start to its end. The agent's tasks and threads inherit this object."""
 
     machine: int
     name: str
@@ -63,7 +63,7 @@ class World:
         self.fail = on_failure
         """Fails the run, whatever the user's code catches."""
         self.clocks_ahead_ms: dict[int, int] = {}
-        """By machine, for those whose clock a test has set."""
+        """How far each machine's clock is ahead, for the machines whose clock a test has set."""
         self.on_time: Callable[[float], None] = lambda _: None
         self.on_lost: Callable[[], None] = lambda: None
         self.receivers: dict[int, Callable[..., object]] = {}

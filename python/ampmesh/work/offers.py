@@ -36,9 +36,9 @@ class Coalition:
     workers: dict[str, str]
     """The name of the agent that did each part."""
     usage: Usage | None = field(default=None, repr=False)
-    """The LLM calls of all bids and parts, and of the work that they requested. It is `None` if they made none."""
+    """The LLM calls of all bids and parts, and of the work that they requested. `None` if there were no LLM calls."""
     price: float | None = field(default=None, repr=False)
-    """The sum of the prices that the winners of all attempts have bid. It is `None` if none has named one."""
+    """The sum of the prices that the winners of all attempts have bid. `None` if no winner has named a price."""
     receipt: dict[str, Any] = field(default_factory=dict, repr=False, compare=False)
     """For `rate`, also later or in another process."""
 

@@ -15,7 +15,7 @@ if TYPE_CHECKING:
     from ..define.scope import Life
 
 Outcome = Literal["done", "failed"] | None
-# Of a failure. None is the agent's own code.
+# The cause of a failure. None means the agent's own code.
 Cause = Literal["late", "others"] | None
 WINDOW_OUTCOMES = 10
 WINDOW_MS = 600_000
@@ -46,7 +46,8 @@ class HandlerWatch:
 
     @property
     def stall_ms(self) -> int:
-        """How long it has run since it last waited for others. It is 0 if they may be the cause of the delay."""
+        """How long the handler has run since it last waited for other agents, or 0 if they may have caused the delay.
+        """
         life = self._life
         # After a failure, a sound handler may pause before it tries again.
         if life is None or life.wait_count > 0 or life.has_failed_wait:

@@ -5,7 +5,7 @@ import { countTerms } from '../../../apps/documents/host/search/count-terms.ts';
 export const leadMin = 0.16;
 /** Among few notes there may be no second, so it counts as at least this. */
 const secondScoreMin = 0.25;
-/** With fewer content words, some note has them all by chance. */
+/** If a query has fewer content words than this, some note has them all by chance. */
 const termsMin = 5;
 const queryChars = 500;
 

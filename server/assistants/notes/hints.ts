@@ -8,7 +8,10 @@ import { leadMin, listQueries, measureLead } from './hint-rule.ts';
 import type { Note } from './recall.ts';
 import type { SearchKind, TeamMemory } from './team-memory.ts';
 
-/** Of each end of a text. It is far more than a query, so that no credential is cut before it is masked. */
+/**
+ * The characters that are scanned at each end of a text. This is far more than a query, so that no credential is
+ * cut before it is masked.
+ */
 const scannedChars = 16_000;
 const commandCharsMax = 500;
 

@@ -29,7 +29,7 @@ export interface LessonsInit {
   readonly store: AgentStore;
 }
 
-/** What the owner allowed when the lesson was written. Later consent does not cover it. */
+/** What the owner allowed when the lesson was written. Later consent does not cover the lesson. */
 interface Placement {
   readonly shelf: Shelf;
   readonly isPublished: boolean;

@@ -45,7 +45,10 @@ export async function listNoteFolders(agent: Agent) {
   return (await listAllAgents(agent)).filter(({ name }) => folderName.test(name));
 }
 
-/** The best first, including those that must be withheld. `gaps` names what was not searched. */
+/**
+ * Returns the matching notes, the best first, including notes that must be withheld. `gaps` names what was not
+ * searched.
+ */
 export async function recall(
   agent: Agent,
   query: string,

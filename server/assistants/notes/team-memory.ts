@@ -24,7 +24,7 @@ export function openTeamMemory(init: LessonsInit) {
   return {
     consent,
     lessons: openOwnLessons(init),
-    /** Call it for each note that the model gets. */
+    /** Adds a note's label to the assistant's label. Call this for each note that the model gets. */
     noteShown: ({ label }: Note) => label?.forEach(assistant.label.add),
 
     /** An `automatic` search stays on this machine, unless the owner shares queries. A `local` one always does. */

@@ -27,7 +27,7 @@ interface TurnCallInit extends Attempt {
   onAttempt(attempt: number): void;
 }
 
-/** A turn of several agents takes longer than a call. Its user watches it, and can stop it. */
+/** A turn of several agents takes longer than a call. The user watches the turn, and can stop it. */
 const quietMs = 600_000;
 
 export class ThreadCalls {

@@ -31,7 +31,7 @@ export interface ShownNow {
   readonly nodes: readonly ShownNode[];
   /** The person's running calls from forms. */
   readonly calls: readonly { readonly id: string; readonly skill: string; readonly environment: string }[];
-  /** What skills ask the person, in those calls or in a `chat`. */
+  /** The questions that skills ask the person, in those calls or in a `chat`. */
   readonly questions: readonly { readonly id: string; readonly text: string; readonly chat?: string }[];
   /** The total number of waiting items. `approvals` and `inbox` hold only the oldest. */
   readonly waitingCount: number;
@@ -78,7 +78,7 @@ export interface ShownNode {
   readonly name: string;
   readonly isHere: boolean;
   readonly isUp: boolean;
-  /** It has been silent for a few seconds, and is not lost yet. */
+  /** The node has been silent for a few seconds, and is not lost yet. */
   readonly isSuspect?: boolean;
 }
 
@@ -106,13 +106,13 @@ export interface ShownAgent {
   readonly isPerson: boolean;
   /** The agent represents a command or an HTTP client, or is its node's own. */
   readonly isClient: boolean;
-  /** It serves a shared folder, source or model. */
+  /** The agent serves a shared folder, source or model. */
   readonly isShare: boolean;
   /** 0 to 1; none while it is away. */
   readonly load: number | undefined;
   readonly skills: readonly ShownSkill[];
   readonly version: { readonly name: string; readonly trafficShare: number } | undefined;
-  /** For an agent of this node: its handlers' LLM calls since the node started, also those at its own provider. */
+  /** For an agent of this node: its handlers' LLM calls since the node started, including calls to its own provider. */
   readonly spent: Spent | undefined;
 }
 
@@ -134,7 +134,7 @@ export interface AgentDetail {
 export interface AgentWork {
   /** The newest first. */
   readonly entries: readonly (WorkEntry & Readonly<Record<'agent' | 'skill' | 'machine', string>>)[];
-  /** One for each replica and skill. They need the permission `watch`. */
+  /** One entry for each replica and skill. Seeing the counts needs the permission `watch`. */
   readonly counts:
     | readonly { readonly skill: string; readonly done: number; readonly failed: number }[]
     | undefined;
@@ -193,7 +193,7 @@ export interface NestedRun {
   readonly text: string;
   readonly tools: readonly string[];
   readonly error?: string;
-  /** Some of its text, its tools or the runs below it are not listed. */
+  /** Some of the run's text, its tools or the runs below it are not listed. */
   readonly isCut?: boolean;
 }
 
@@ -201,7 +201,7 @@ export interface ShownJob
   extends Pick<JobHead, 'id' | 'space' | 'query' | 'askerName' | 'detached' | 'at' | 'isAskedHere'> {
   readonly end: JobHead['end'];
   readonly spent: Spent;
-  /** Names of those whom a running job waits for. */
+  /** The names of the agents or people that a running job waits for. */
   readonly waitsFor: readonly string[];
 }
 

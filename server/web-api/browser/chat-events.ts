@@ -1,7 +1,10 @@
 /** Reads a conversation from the node, and follows its running turn. */
 import type { Chat, ChatEvent, ChatTurn } from './chat-types.ts';
 
-/** Yields the conversation after each change, with the events since the last one. It ends when no turn runs. */
+/**
+ * Yields the conversation after each change, with the events since the previous change. The stream ends when no
+ * turn runs.
+ */
 export async function* followChat(response: Response): AsyncGenerator<[Chat, readonly ChatEvent[]]> {
   const reader = response.body!.pipeThrough(new TextDecoderStream()).getReader();
   let chat: Chat | undefined;

@@ -27,7 +27,7 @@ export interface ChatTurn extends Dialogue {
   readonly folders?: readonly string[] | undefined;
   /** Such as `vote`. */
   readonly askOptions?: AskOptions | undefined;
-  /** It is a new version of the turn before it, which later questions no longer include. */
+  /** This turn is a new version of the previous turn, which later questions no longer include. */
   readonly isRevision?: boolean | undefined;
   /** Set if it runs `ampmesh build` instead of a job. */
   readonly build?: { readonly step: 'plan' | 'start' | 'resume'; readonly goal: string } | undefined;
@@ -54,7 +54,7 @@ export interface ChatTurn extends Dialogue {
   readonly note?: { readonly id: string; readonly correction?: string | undefined } | undefined;
 }
 
-/** What skills ask the person now, and what the person has answered. */
+/** The questions that skills ask the person now, and the person's earlier replies. */
 export interface Dialogue {
   readonly questions?: readonly ChatQuestion[] | undefined;
   readonly replies?: readonly ChatReply[] | undefined;
@@ -82,7 +82,10 @@ export interface ChatQuestion {
 export interface RelatedSource {
   readonly source: Evidence;
   readonly number: number;
-  /** It is a later document, the document that the cited correction corrects, or a correction of the cited document. */
+  /**
+   * The related source is a later document, the document that the cited correction corrects, or a correction of the
+   * cited document.
+   */
   readonly relation: 'newer' | 'corrected' | 'correction';
 }
 

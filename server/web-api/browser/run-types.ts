@@ -12,7 +12,7 @@ export interface ListedRun extends RunSummary {
 }
 
 export type BatchDetail = Extract<RunShown, { kind: 'batch' }> & {
-  /** What limits it now, in the words of `ampmesh run show`. */
+  /** What limits the batch now, in the words of `ampmesh run show`. */
   readonly limitText: string | undefined;
   readonly concurrencyMax: number;
 };

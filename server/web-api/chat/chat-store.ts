@@ -22,7 +22,7 @@ export interface KeptTurn extends ChatTurn {
   readonly answer?: KeptAnswer | undefined;
   /** For private passages that no LLM may read: the reason, which their job does not record. */
   readonly reasons?: readonly string[] | undefined;
-  /** Of a private answer. It also rests on the offers, which the job does not record. */
+  /** The verdict on a private answer. The verdict also rests on the offers, which the job does not record. */
   readonly verdict?: Pick<KeptAnswer, 'outcome' | 'lacks'> | undefined;
 }
 

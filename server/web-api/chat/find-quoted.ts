@@ -10,7 +10,10 @@ import type { JobFacts } from '../../../apps/jobs/answer/index.ts';
 import type { Agent } from '../../../client/connection/index.ts';
 import type { ChatTurn } from '../browser/chat-types.ts';
 
-/** Without an LLM, owners answer with quoted passages. Their places are looked up, so that the user can open them. */
+/**
+ * Without an LLM, owners answer with quoted passages. The passages' places are looked up, so that the user can open
+ * them.
+ */
 export async function findQuoted(
   agent: Agent,
   { question, folders }: ChatTurn,

@@ -24,7 +24,7 @@ export interface RunningTurn {
   readonly events: EventEmitter<{ event: [ChatEvent] }>;
   readonly stop: AbortController;
   readonly reply: OpenQuestions['reply'];
-  /** It never rejects. */
+  /** Resolves when the turn has ended, and never rejects. */
   readonly ended: Promise<KeptTurn>;
 }
 

@@ -35,7 +35,7 @@ export function nameMachine({ nodes }: ShownNow, did: string): string {
   return `${node?.name ?? `…${did.slice(-8)}`}${node?.isUp === false ? ' (unreachable)' : ''}`;
 }
 
-/** The agents that offer something, by name, and those that are online first. */
+/** The agents that offer something, grouped by name, with the groups that are online first. */
 export function groupAgents(agents: readonly ShownAgent[]): [string, ShownAgent[]][] {
   const own = agents.filter(({ isClient, skills }) => !isClient && skills.length > 0);
   return [...Map.groupBy(own, ({ group }) => group)].sort(

@@ -10,7 +10,7 @@ function healthBadge({ state, isOnTrial }: ShownReplica) {
   return badge(state === 'failing' ? 'fault' : 'busy', state);
 }
 
-/** With `name`, it shows only that agent's deployment. */
+/** Shows the deployments. With `name`, only that agent's deployment is shown. */
 export function Deployments({ name: only }: { readonly name: string | undefined }) {
   const { value } = useNode<Survey>('page/deployments');
   return [

@@ -11,7 +11,10 @@ export type Schema = Readonly<Record<string, unknown>>;
 export type Typed = Readonly<Record<string, string>>;
 
 export interface Field {
-  /** The property names and the ids of items that lead to it. It is empty if the field holds the whole value. */
+  /**
+   * The property names and the ids of items that lead to the field. The path is empty if the field holds the whole
+   * value.
+   */
   readonly path: readonly string[];
   readonly name: string;
   readonly label: string;
@@ -21,7 +24,7 @@ export interface Field {
   readonly text: string;
   readonly options: readonly unknown[];
   readonly schema: Schema;
-  /** Those of a group that is included, or the items of a list. */
+  /** The fields of a group that is included, or the items of a list. */
   readonly fields: readonly Field[];
 }
 

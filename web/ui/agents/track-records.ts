@@ -11,7 +11,7 @@ const subjectEvidenceMin = 4.5;
 /** Finished work and agreement with a majority do not show that an answer was right. */
 const judgedSources = ['known', 'rating', 'correction', 'check'] as const;
 
-/** With `dids`, it shows that agent alone, with all its subjects. */
+/** Shows the track records. With `dids`, only that agent is shown, with all its subjects. */
 export function TrackRecords({ dids }: { readonly dids: readonly string[] | undefined }) {
   const { value } = useNode<readonly ShownTrackRecord[]>('page/track-records', { pace: 'slow' });
   if (value === undefined) return null;

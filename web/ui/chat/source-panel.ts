@@ -23,7 +23,7 @@ interface SourceProps {
   readonly source: Evidence;
   /** The words of the answer that cite it. */
   readonly claim: string;
-  /** The private sources of the answer. Its query may quote them. */
+  /** The private sources of the answer. The answer's query may quote them. */
   readonly label?: string | undefined;
   onClose(): void;
 }

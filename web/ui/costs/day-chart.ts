@@ -5,7 +5,7 @@ import { tag } from '../parts/tags.ts';
 export interface DaySeries {
   readonly label: string;
   readonly colour: string;
-  /** One for each day. */
+  /** One value for each day. */
   readonly values: readonly number[];
 }
 

@@ -15,7 +15,7 @@ import { SqlResult } from './sql-result.ts';
 import type { View } from './view.ts';
 
 interface SqlProps extends PaneProps {
-  /** It changes with each run. */
+  /** A key that changes with each run. */
   readonly runKey: string;
   /** Gets what has been typed, because every control of the page runs that. */
   readonly draft: { current: View };

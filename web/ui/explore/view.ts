@@ -23,7 +23,7 @@ const questionFields = [
 ] as const;
 /** `usual` is the window for logs, until the user chooses one. */
 const scopeFields = ['on', 'owner', 'path', 'since', 'until', 'usual', 'label'] as const;
-/** They name the open record or passage. */
+/** The fields that name the open record or passage. */
 const recordFields = ['machine', 'source', 'file', 'line', 'place', 'at', 'passage'] as const;
 const textFields = [...questionFields, ...scopeFields, ...recordFields];
 

@@ -32,8 +32,10 @@ const briefOf = (text: string) =>
 export function Excerpt({ text, files }: { readonly text: string; readonly files?: JobMoment['files'] }) {
   const [isWhole, setWhole] = useState(false);
   const brief = files ? briefOf(text) : shortly(text, briefChars);
-  return [
-    isWhole && files ? h(Prose, { text, files }) : div('said', isWhole ? text : brief),
-    brief !== text && button(isWhole ? 'Less' : 'Read all', () => setWhole(!isWhole), 'slight'),
+  const shownText = isWhole && files ? h(Prose, { text, files }) : div('said', isWhole ? text : brief);
+const toggle = brief !== text && button(isWhole ? 'Less' : 'Read all', () => setWhole(!isWhole), 'slight');
+return [
+    shownText,
+    toggle,
   ];
 }

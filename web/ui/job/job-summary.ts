@@ -54,7 +54,7 @@ export function drawStand(
     isLive &&
       story.who[agent]?.isAway &&
       div('failed', `This agent is disconnected from its node, ${story.who[agent].node}.`),
-    // The command in it is for those who have no page.
+    // The text ends with a command for users without this page, so the command is replaced.
     doing &&
       div(
         '',

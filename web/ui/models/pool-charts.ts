@@ -1,4 +1,4 @@
-/** The charts of one pool. Each has its peaks in words, for those who cannot see it. */
+/** The charts of one pool. Each chart states its peaks in words, for users who cannot see it. */
 import { h } from 'preact';
 import { useMemo } from 'preact/hooks';
 import type { Pool, PoolReport, PoolSums } from '../../../protocol/models/pool-report.ts';
@@ -8,7 +8,7 @@ import { div, h3 } from '../parts/tags.ts';
 
 interface PoolChart {
   readonly title: string;
-  /** Each gets a step, and its duration. */
+  /** Each line's function gets the sums of a step, and the step's duration. */
   readonly lines: Readonly<Record<string, (step: PoolSums, ms: number) => number | null>>;
   readonly max?: number;
   readonly hasBars?: boolean;

@@ -89,5 +89,7 @@ export function CopyButton({ text, html, words = 'Copy' }: CopyProps) {
     document.addEventListener('copy', fill, { once: true });
     if (document.execCommand('copy')) confirm();
   }
-  return iconButton(isCopied ? 'check' : 'copy', isCopied ? 'Copied' : words, copy);
+  const iconName = isCopied ? 'check' : 'copy';
+const buttonLabel = isCopied ? 'Copied' : words;
+return iconButton(iconName, buttonLabel, copy);
 }

@@ -32,7 +32,10 @@ export const asJson = (body: object, headers = {}) => ({
   body: JSON.stringify(body),
 });
 
-/** Changes something. All that is shown is then read again, also after a refusal, which may mean that it is outdated. */
+/**
+ * Sends a change to the node. All data on the page is then read again, also after a refusal, which may mean that
+ * the data is outdated.
+ */
 export async function postToNode<Answer>(path: string, body: object, headers = {}): Promise<Answer> {
   try {
     return await (await callNode(path, asJson(body, headers))).json();

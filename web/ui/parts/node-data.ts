@@ -67,7 +67,10 @@ export function readAgain(after: 'action' | 'shares'): void {
 /** Nothing of one session may appear in the next. */
 export const forgetData = () => cache.clear();
 
-/** Returns what `read` gives for `key`. Without a key, it waits. The read ends when no view shows it any longer. */
+/**
+ * Returns what `read` gives for `key`. Without a key, the hook waits. The read ends when no view shows the result
+ * any longer.
+ */
 export function useLoaded<Value>(
   key: readonly unknown[] | undefined,
   read: (reading: Reading<Value>) => Promise<Cached<Value>>,

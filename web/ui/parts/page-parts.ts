@@ -49,7 +49,7 @@ export function emptyState(picture: IconName, title: string, text: string, ...mo
   return div('empty', icon(picture), strong(title), para('quiet', text), ...more);
 }
 
-/** Links that choose among the views of one page. Each has its path, its words, and whether it is shown now. */
+/** Links that choose among the views of one page. Each tab has its path, its words, and whether it is shown now. */
 export function linkTabs(label: string, tabs: readonly (readonly [string, ComponentChildren, boolean])[]) {
   return tag('nav')(
     { class: 'pills', 'aria-label': label },

@@ -3,7 +3,7 @@ import { useRef } from 'preact/hooks';
 
 export interface Lasting<Item> {
   readonly item: Item;
-  /** It has left the list, and stays only as a receipt. */
+  /** The item has left the list, and stays only as a receipt. */
   readonly isEnded: boolean;
 }
 

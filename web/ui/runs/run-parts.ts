@@ -35,7 +35,7 @@ export const toneOf = (state: RunState | InputState) => states[state][0];
 export const stateBadge = (state: RunState | InputState) => badge(...states[state]);
 export const runBadge = ({ state, isDenied }: RunSummary) =>
   isDenied ? badge('plain', 'Denied') : stateBadge(state);
-/** Without a person or a token, a run belongs to the key that has started it. */
+/** Without a person or a token, a run belongs to the key that has started the run. */
 export const ownerText = ({ payer, owner }: RunSummary) => payer ?? `key …${owner.slice(-8)}`;
 export const runPlace = (id: string) => `runs/${encodeURIComponent(id)}`;
 export const titleOf = ({ kind, name, what, id }: RunSummary) =>

@@ -132,11 +132,13 @@ function drawQuestion(
     options.map((value) => checkable(value, { type: 'radio', name: 'option', value, required: true })),
     labelled(options.length === 0 ? 'Reason (optional)' : 'Reason, if you deny', { name: 'reason', rows: 1 }),
   );
-  return div(
+  const tone = isEnded ? 'plain' : 'warning';
+const cardTitle = isEnded ? 'Approval closed' : 'Approval wanted';
+return div(
     { key: id },
     tonedCard(
-      isEnded ? 'plain' : 'warning',
-      isEnded ? 'Approval closed' : 'Approval wanted',
+      tone,
+      cardTitle,
       para('said', question),
       form,
     ),

@@ -19,7 +19,7 @@ export interface Lock {
   readonly folder: string;
 }
 
-/** A member's own lock file comes before that of its workspace. */
+/** A member's own lock file comes before the workspace's lock file. */
 export function findLock(read: ReadText, ecosystem: Ecosystem, member = '.'): Lock | undefined {
   return [member, '.']
     .flatMap((folder) => lockFiles[ecosystem].map((name) => ({ name, folder })))

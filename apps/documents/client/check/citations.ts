@@ -42,7 +42,10 @@ export function replaceCitations(text: string, renumber: (cited: number) => numb
 
 let segmenter: Intl.Segmenter | undefined;
 
-/** Each sentence with the sources that it cites, or else those of the next sentence in its line that cites any. */
+/**
+ * Returns each sentence with the sources that it cites, or else the sources of the next sentence in its line that
+ * cites any.
+ */
 export function splitSentences(prose: string) {
   return [...prose.matchAll(/[^\n]+/g)].flatMap(({ 0: line, index: lineAt }) => {
     const parts: { text: string; end: number }[] = [];

@@ -316,7 +316,8 @@ function deriveDate(fact: Fact, dates: readonly Fact[], numbers: readonly Fact[]
       for (const { kind, factor } of duration.units ?? []) {
         for (const sign of kind === 'hours' || kind === 'months' ? [1, -1] : []) {
           const amount = sign * Number(duration.readings[0]) * factor;
-          const ends = listDays(date, dates, isMonth ? 1 : undefined).map((ms) =>
+          const startDays = listDays(date, dates, isMonth ? 1 : undefined);
+const ends = startDays.map((ms) =>
             kind === 'hours' ? ms + (amount * dayMs) / 24 : addMonths(ms, amount),
           );
           const mayEndDayBefore = kind === 'months' && !date.readings[0]?.endsWith('*');

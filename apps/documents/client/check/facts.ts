@@ -7,15 +7,18 @@ export interface Fact {
   readonly kind: 'number' | 'date';
   /** Every way to read it. A number is a decimal text. A date is `YYYY-M-D`, with `*` for a part that it lacks. */
   readonly readings: readonly string[];
-  /** `word`: it is spelled out. `group`: it is one digit group of a source's number. `day`: it is a part of a date. */
+  /**
+   * `word`: the number is spelled out. `group`: the fact is one digit group of a source's number. `day`: the fact
+   * is a part of a date.
+   */
   readonly form?: 'word' | 'group' | 'day' | undefined;
   /** What it may be multiplied by, as in "3.4 million". @default [1] */
   readonly scales?: readonly number[];
-  /** What the number's unit or currency may be. */
+  /** The possible units or currencies of the number. */
   readonly units?: readonly Unit[] | undefined;
   /** What `units` cannot tell apart: the ISO code of a currency, or `m` or `ft` for an area. */
   readonly code?: string | undefined;
-  /** What the header of its table says about it. A header may not apply to every cell. */
+  /** The table header that describes this fact. A header may not apply to every cell. */
   readonly header?: Header | undefined;
   /** The second unit of a rate, as in "900 euros a month". */
   readonly per?: readonly Unit[] | undefined;
@@ -193,7 +196,10 @@ function findTableLines(text: string): (at: number) => boolean {
   return (at) => isRow[at] === 1;
 }
 
-/** The header of each number, by position: the label of its row, else that of its column, else a caption before it. */
+/**
+ * The header of each number, by position: the label of its row, else the label of its column, else a caption before
+ * it.
+ */
 function findHeaders(text: string): ReadonlyMap<number, Header | undefined> {
   const headers = new Map<number, Header | undefined>();
   let columns: readonly (Header | undefined)[] | undefined;
@@ -207,7 +213,9 @@ function findHeaders(text: string): ReadonlyMap<number, Header | undefined> {
       const mayBeCaption = !isRow || (columns === labels && at === 0);
       if (mayBeCaption && (labels[at]?.scale ?? 1) > 1) caption = labels[at];
       for (const number of cell[0].matchAll(numberPattern)) {
-        headers.set(index + cell.index + number.index, (columns && (labels[0] ?? columns[at])) ?? caption);
+        const columnHeader = (columns && (labels[0] ?? columns[at]));
+const numberOffset = index + cell.index + number.index;
+headers.set(numberOffset, columnHeader ?? caption);
       }
     }
   }

@@ -42,7 +42,7 @@ export function findDerived(
         ) {
           derived.add(fact);
         }
-        // With the source's own words before it, a number is a wrong copy and no result.
+        // A number that follows the same words as in the source is a wrong copy, and not a calculated result.
         const isCopy = stated.some(
           (candidate) =>
             candidate.before?.length === 2 &&
@@ -70,9 +70,10 @@ export function findDerived(
         const hasProse = () => /\p{L}{4}.* \p{L}{4}/u.test(claim);
         const looksCalculated = () =>
           amounts.length === 2 || hasOwnWords || claimed.length > 1 || !hasProse();
-        const mayHide =
-          isLateRound &&
-          findNamesakes(fact, stated).length === 0 &&
+        const isLateWithoutNamesake = isLateRound &&
+          findNamesakes(fact, stated).length === 0;
+const mayHide =
+          isLateWithoutNamesake &&
           (isPrecise || (!isCopy && looksCalculated()));
         // The operands may be copied from a table in thousands, without its scale.
         const scales = [...new Set(stated.flatMap((fact) => (fact.scales?.includes(1) ? fact.scales : [])))];

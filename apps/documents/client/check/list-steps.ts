@@ -163,8 +163,9 @@ export function* listSteps(
           (digits > 1 || kindOf(fact) === '%') && !/[.,]\d?0$/.test(fact.text) && term.formula.includes('÷');
         // Boxes and days come whole.
         const whole = isMoney(fact) || kindOf(fact) === '%' ? [] : [Math.ceil(value), Math.floor(value)];
-        const rounded = mayRound
-          ? [Number(value.toPrecision(Math.min(12, Math.max(digits, value < 10 ? 1 : 2)))), ...whole]
+        const roundedDigits = Math.min(12, Math.max(digits, value < 10 ? 1 : 2)));
+const rounded = mayRound
+          ? [Number(value.toPrecision(roundedDigits), ...whole]
           : [];
         return [
           { ...term, value },

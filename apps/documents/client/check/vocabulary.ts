@@ -129,7 +129,8 @@ export function findUnit(written: string) {
   const words = loadUnits();
   const word = fold(written);
   const stem = words.get(word.replace(/(?<=e)[ns]$/, ''));
-  return words.get(word) ?? (stem?.locales.has('de') && !stem.locales.has('en') ? stem : undefined);
+  const isGermanStem = stem?.locales.has('de') && !stem.locales.has('en');
+return words.get(word) ?? (isGermanStem ? stem : undefined);
 }
 
 const loadCodes = once(() => new Set(Intl.supportedValuesOf('currency')));
@@ -161,7 +162,8 @@ const loadScales = once(() => {
 export function findScale(written: string): number | undefined {
   const scales = loadScales();
   const word = fold(written);
-  return scales.get(word) ?? (word.length > 5 ? scales.get(word.replace(/s$/, '')) : undefined);
+  const asSingular = (word.length > 5 ? scales.get(word.replace(/s$/, '')) : undefined);
+return scales.get(word) ?? asSingular;
 }
 
 const loadNumbers = once(() => {

@@ -14,7 +14,7 @@ const operand = String.raw`\({0,4}#\d+#(?: \p{L}{2,})?\){0,4}`;
 /** A dash or slash without spaces joins a range or a code. */
 const formulaPattern = new RegExp(`${operand}(?:(?: ?[+−×÷] ?| [-–x*/] )${operand})+`, 'gu');
 
-/** `facts` are those of the sentence. */
+/** Lists the formulas that a sentence writes out. `facts` are the sentence's facts. */
 export function listWrittenFormulas(sentence: string, facts: readonly Fact[]): readonly WrittenFormula[] {
   const numbers = facts.filter(({ kind, form }) => kind === 'number' && form === undefined);
   if (sentence.length > charsMax) return [];
@@ -45,7 +45,9 @@ function evaluate(tokens: string[], numbers: readonly Fact[], reading: number): 
   for (let operator: string | undefined = '+'; operator && operator !== ')'; operator = tokens.shift()) {
     const token = tokens.shift();
     const { readings, scales, sign, units } = numbers[Number(token)] ?? {};
-    const factor = (scales?.[0] ?? 1) * (sign === '-' ? -1 : 1) * (units?.[0]?.kind === '%' ? 0.01 : 1);
+    const signFactor = (sign === '-' ? -1 : 1);
+const percentFactor = (units?.[0]?.kind === '%' ? 0.01 : 1);
+const factor = (scales?.[0] ?? 1) * signFactor * percentFactor;
     const value = token === '(' ? evaluate(tokens, numbers, reading) : Number(readings?.at(reading)) * factor;
     if ('×x*'.includes(operator)) product *= value;
     else if ('÷/'.includes(operator)) product /= value;

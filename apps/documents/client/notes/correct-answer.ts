@@ -11,7 +11,7 @@ import { toPointer } from './findings.ts';
 import { noteCharsMax, type Pointer, pointersMax } from './note.ts';
 import { checkNoteText, type NotesResult, sendNoteRequests } from './send-notes.ts';
 
-/** What a correction needs to know of an answer. It has no text of a source, so it may be stored. */
+/** The facts about an answer that a correction needs. They include no text of a source, so they may be stored. */
 export interface AnswerBasis {
   readonly question: string;
   readonly sources: readonly Pointer[];

@@ -40,7 +40,7 @@ export function keepNotes({ owner, store, files, onNote, onWarning = onNote }: N
   function remove(gone: readonly Stored[]): void {
     for (const { id } of gone) store.save(bucket, id, null);
     notes = notes.filter((note) => !gone.includes(note));
-    // What a person wrote may quote a private file.
+    // A note that a person wrote may quote a private file.
     if (gone.some(({ type }) => type !== 'finding')) store.compact?.();
   }
 

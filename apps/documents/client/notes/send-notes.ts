@@ -67,7 +67,7 @@ export function listNotes(
   return sendToOwners(agent, { kind: 'list-notes', type }, owners);
 }
 
-/** Removes a note wherever it is kept. Its author and the folder's owner may do so. */
+/** Removes a note wherever it is kept. The note's author and the folder's owner may do so. */
 export function removeNote(agent: Agent, id: string): Promise<NotesResult> {
   return sendToOwners(agent, { kind: 'remove-note', id });
 }

@@ -15,7 +15,10 @@ export interface Footer {
   readonly isSure: boolean;
 }
 
-/** `totals` are the rows that are known to sum up others. They are not part of the result. */
+/**
+ * Finds a table's footer. `totals` are the rows that are already known to be totals, and are not part of the
+ * result.
+ */
 export function findFooter(columns: readonly Column[], totals: ReadonlySet<number>): Footer {
   const keys = columns.find(({ type }) => type !== 'empty')?.cells ?? [];
   const amounts = columns.flatMap(({ type, values }) => (type === 'number' && values ? [values] : []));
@@ -26,7 +29,8 @@ export function findFooter(columns: readonly Column[], totals: ReadonlySet<numbe
   const lacksKeys = (first: number) =>
     last.every((row) => row < first || totals.has(row) || keys[row] === '');
   const sumAt = last.find((row) => amounts.some((values) => isSumAbove(values, row, totals)));
-  const first = sumAt ?? (blankAt >= from && lacksKeys(blankAt) ? blankAt : keys.length);
+  const firstKeylessRow = (blankAt >= from && lacksKeys(blankAt) ? blankAt : keys.length);
+const first = sumAt ?? firstKeylessRow;
   return {
     rows: last.filter((row) => row >= first && !totals.has(row) && amounts.some((values) => values[row])),
     isSure: sumAt !== undefined && blankAt >= sumAt && lacksKeys(sumAt),

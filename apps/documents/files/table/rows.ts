@@ -17,9 +17,9 @@ export interface RowsInit {
   readonly delimiter?: string | undefined;
   /** Receives a sentence for everything that is left out. */
   readonly notes: string[];
-  /** Receives those of the sentences that concern values. */
+  /** Receives the sentences that concern values. */
   readonly warnings: string[];
-  /** Receives those warnings that name values which were not read. */
+  /** Receives the warnings that name values which were not read. */
   readonly omissions?: string[];
   /** The number of records before the first one. */
   readonly offset?: number;
@@ -114,8 +114,7 @@ export function keepRows(records: readonly Row[], init: RowsInit): Rows {
 function findNextTable(records: readonly Row[], at: number, { frame, hidden }: RowsInit): number | undefined {
   const isBlank = (index: number) => countFilled(records[index] ?? []) === 0 && !hidden?.has(index);
   if (!isBlank(at - 1) || isBlank(at)) return undefined;
-  const names =
-    records[countFilled(records[at]!) === 1 && !hasQuantity(records[at]!, frame.kinds) ? at + 1 : at] ?? [];
+  const isTitle = countFilled(records[at]!) === 1 && !hasQuantity(records[at]!, frame.kinds); const names = records[isTitle ? at + 1 : at] ?? [];
   return areNames(names, frame.kinds) && names.join('\0') !== frame.header?.join('\0') ? at : undefined;
 }
 

@@ -135,9 +135,9 @@ export interface Records extends Partial<Omit<Sheet, 'records'>> {
 export interface Layout {
   readonly frame: TableFrame;
   readonly rows: Rows;
-  /** The rows that sum up others. They are not among `rows`. */
+  /** The rows that hold totals of other rows. They are not among `rows`. */
   readonly totals: Rows;
-  /** Each with the position of its cells in a record. */
+  /** The columns, each with the position of its cells in a record. */
   readonly columns: readonly { readonly at: number; readonly column: Column }[];
   readonly width: number;
   readonly decimalMark: DecimalMark;

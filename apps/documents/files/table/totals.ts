@@ -140,8 +140,8 @@ export const isTotalLabel = (cell: string, isAlone = false) =>
   (isAlone ? totalWord : totalWordInside).test(cell.trim());
 
 /**
- * For a table that is read as a stream. The returned function gets the numbers of each row in turn, and says whether
- * they are the sums of all rows before it, or of those since the last total.
+ * Finds the totals of a table that is read as a stream. The returned function gets the numbers of each row in turn,
+ * and says whether they are the sums of all rows before it, or of the rows since the last total.
  */
 export function watchTotals(
   columnCount: number,

@@ -19,7 +19,7 @@ export interface Table {
 
 export type Block = TextBlock | Table;
 
-/** What a reader returns. */
+/** The content that a reader returns for one file. */
 export interface Content {
   readonly blocks: readonly Block[];
   /** A title that is known to be right, such as the subject of an e-mail. */
@@ -36,9 +36,12 @@ export interface Entry {
   readonly open: () => Buffer;
 }
 
-/** What a reader is given for one file. */
+/** The context that a reader is given for one file. */
 export interface Reading {
-  /** Collects the names of the hidden parts that the reader skips. Without it, the reader also reads those parts. */
+  /**
+   * Collects the names of the hidden parts that the reader skips. Without this set, the reader also reads the
+   * hidden parts.
+   */
   readonly skipped: Set<string> | undefined;
   /** The rows of sheets among them. */
   skippedRowCount?: number;

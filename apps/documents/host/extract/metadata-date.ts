@@ -12,7 +12,7 @@ const templateTimes = [
   '2015-06-05T18:19',
 ];
 
-/** Uses the first of `times` that is set. Each is written as in ISO 8601 or as in a PDF. */
+/** Uses the first of `times` that is set. Each time is written as in ISO 8601 or as in a PDF. */
 export function readMetadataDate(...times: readonly (string | undefined)[]): Date | undefined {
   const [, year, month, day, hour, minute] =
     times

@@ -10,7 +10,9 @@ export function writeScript(text: string, script: Script | undefined): string {
   if (script === undefined || !/\d/.test(text)) return text;
   const mapped = Array.from(text, (character) => scripts[script][plain.indexOf(character)]);
   if (!mapped.includes(undefined)) return mapped.join('');
-  return /^\s*\[.*\]\s*$/.test(text) ? text : `${script === 'super' ? '^' : '_'}(${text.trim()})`;
+  const isBracketed = /^\s*\[.*\]\s*$/.test(text);
+const scriptSign = script === 'super' ? '^' : '_';
+return isBracketed ? text : `${scriptSign}(${text.trim()})`;
 }
 
 /** Symbol fonts draw signs such as − and ☒ for the codes of ordinary letters, or for those codes plus 0xF000. */

@@ -45,7 +45,7 @@ const hiddenEntry = /(^|\/)(\.|__MACOSX)|\/$/;
 /** A forwarded mail in a mailbox in an archive, with its attachments. */
 const nestingMax = 6;
 
-/** What one file and all files inside it may still use. */
+/** The bytes and entries that one file, with all files inside it, may still use. */
 interface Budget {
   bytes: number;
   entries: number;
@@ -136,7 +136,7 @@ export async function readFile(request: ExtractRequest, runTool: RunTool): Promi
     const output = await runTool({ kind: 'converter', bytes, extension });
     if ('failure' in output) throw new Unreadable(`could not be converted: ${output.failure}`);
     const converted = await readContent(output.extension, Buffer.from(output.bytes), reading, left);
-    // The lines of the output are not those of the file.
+    // The line numbers of the converted output do not match the original file.
     const strip = <Part extends object>(part: Part) => ({ ...part, line: undefined });
     const blocks = converted.blocks.map((block) =>
       'rows' in block

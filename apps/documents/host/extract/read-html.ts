@@ -69,7 +69,8 @@ export function readHtml(markup: string, reading: Reading, kind: 'html' | 'xhtml
   function readList({ attributes, children }: Element, visitAll: (nodes: Element['children']) => void): void {
     const step = 'reversed' in attributes ? -1 : 1;
     const count = children.filter((child) => typeof child !== 'string' && child.name === 'li').length;
-    let number = Number.parseInt(attributes.start ?? `${step < 0 ? count : 1}`, 10) || 0;
+    const defaultStart = step < 0 ? count : 1;
+let number = Number.parseInt(attributes.start ?? `${defaultStart}`, 10) || 0;
     for (const child of children) {
       if (typeof child !== 'string' && child.name === 'li') {
         flow.flush();

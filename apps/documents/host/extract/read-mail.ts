@@ -128,7 +128,7 @@ export function readMsg(bytes: Buffer, reading: Reading): Content {
 const writePerson = (name = '', address = '') =>
   name && address.includes('@') && name !== address ? `${name} <${address}>` : name || address;
 
-/** The lines of a decoded body are not those of the file. */
+/** The line numbers of a decoded body do not match the file. */
 const readBody = (text = '') => readText(text).blocks.map((block) => ({ ...block, line: undefined }));
 
 function toContent({ subject, date, people, body, entries }: Message): Content {

@@ -33,7 +33,7 @@ export function describePassages(content: Content): readonly Passage[] {
 export function splitPassages(blocks: readonly Block[]): readonly Passage[] {
   const passages: Passage[] = [];
   const headings: { readonly level: number; readonly text: string }[] = [];
-  /** What the last passage can still take in. */
+  /** The kind of content that may still be added to the last passage. */
   let open: 'anything' | 'text' | 'nothing' = 'nothing';
   /** The end of the text since the last heading or table. */
   let leadIn = '';

@@ -14,9 +14,9 @@ const ordinaryWeight = 0.25;
 export interface Choice {
   /** The long documents that fit best. There may be none. */
   readonly documents: readonly number[];
-  /** The terms that only name those documents. */
+  /** The terms that only name the chosen documents. */
   readonly naming: ReadonlySet<Term>;
-  /** For the requester, which compares it with the choices of other owners. */
+  /** A summary for the requester, which compares it with the choices of other owners. */
   readonly summary: DocumentChoice;
   /** How well a passage's document fits those terms, from 0 to 1. `undefined` for a short document. */
   fit(document: number, passage: Stemmed): number | undefined;
@@ -36,9 +36,11 @@ export function chooseDocuments(index: PassageIndex, terms: readonly Term[], sco
   const sumOf = (used: readonly Match[], document: number, passage?: Stemmed) =>
     used.reduce((sum, { term, found, strongest }) => {
       const mention = passage !== undefined && hasTerm(passage, term) ? documentFit.ofMention(term.word) : 0;
-      return (
+      const termWeight = (isMarked(term) ? 1 : ordinaryWeight);
+const relativeStrength = (found.get(document) ?? 0) / strongest;
+return (
         sum +
-        (isMarked(term) ? 1 : ordinaryWeight) * Math.max((found.get(document) ?? 0) / strongest, mention)
+        termWeight * Math.max(relativeStrength, mention)
       );
     }, 0);
   const ranked = [...new Set(matches.flatMap(({ found }) => [...found.keys()]))]

@@ -4,7 +4,7 @@ import { FlatVectorIndex } from '../../../../discovery/internal.ts';
 import type { Excerpt } from '../../client/index.ts';
 import type { Database } from './database.ts';
 
-/** A row with a `priority` waits to be embedded. Its `bytes`, if it has any, are provisional. */
+/** A row with a `priority` waits to be embedded. Any `bytes` in such a row are provisional. */
 const schema = `
   CREATE TABLE IF NOT EXISTS settings (name TEXT PRIMARY KEY, value TEXT);
   CREATE TABLE IF NOT EXISTS vectors (id INTEGER PRIMARY KEY AUTOINCREMENT, key BLOB UNIQUE, priority REAL, bytes BLOB);

@@ -18,7 +18,10 @@ import { momentIn } from '../../files/table/moments.ts';
 export interface ColumnConverter {
   /** Returns `''` for NULL. A cell that does not fit the column's type is returned as it is, and makes the column text. */
   convert(cell: string): string;
-  /** Call it after the last cell. `doubts` concern queries that return the column, and `warnings` those that name it. */
+  /**
+   * Call it after the last cell. `doubts` concern queries that return the column, and `warnings` concern queries
+   * that name it.
+   */
   finish(): {
     readonly type: string;
     readonly unit: string;

@@ -39,7 +39,10 @@ const limits = { years: 30, columns: 60 } as const;
 /** The thresholds in this file were set on about 700 public tables. */
 const chanceMax = 0.01;
 const comparisonsMax = 20;
-/** A place outweighs the others if their sum stays below these multiples of it. One of a few places often has half. */
+/**
+ * A place outweighs the other places if their sum stays below this multiple of its value. The limit is lower among
+ * few places, where one often has half of the total.
+ */
 const restMax = { ofMany: 1.1, ofFew: 0.5 } as const;
 /** The largest row is tested for being the others' mean only if the second largest is at most this share of it. */
 const secondMax = 0.7;
@@ -61,10 +64,12 @@ export function findGrandTotal(columns: readonly Column[], rowCount: number): Gr
       const { chance: ofAmounts, rest, partCount } = rate(led);
       const chance = ofAmounts * (series.kind === 'rows' ? rateMeans(led, series.slices) : 1);
       const hasManyParts = partCount >= many;
-      const outweighs =
+      const restLimit = (hasManyParts ? restMax.ofMany : restMax.ofFew);
+const hasEnoughEvidence = (led.length >= many || (hasManyParts && series.kind === 'rows'));
+const outweighs =
         ledShare >= 0.9 &&
-        rest < (hasManyParts ? restMax.ofMany : restMax.ofFew) &&
-        (led.length >= many || (hasManyParts && series.kind === 'rows'));
+        rest < restLimit &&
+        hasEnoughEvidence;
       if ((chance < chanceMax || outweighs) && chance < (best?.chance ?? Infinity)) {
         best = { row: led[0]!.rowOf(top), share: 1 / (1 + rest), chance };
       }
@@ -135,7 +140,10 @@ function rate(led: readonly Ranked[]) {
   return { chance: second > 0.95 || rest > 12 ? 1 : ofDrift * ofLevel, rest, partCount };
 }
 
-/** How far the largest place moves against the sum of the others. It is about 1 or more if all places move independently. */
+/**
+ * How far the largest place moves against the sum of the other places. The result is about 1 or more if all places
+ * move independently.
+ */
 function measureDrift(a: Ranked, b: Ranked): number | undefined {
   let squares = 0;
   for (let at = 0; at < a.values.length; at += 1) {

@@ -158,7 +158,8 @@ function fitParts({ values, unit, counts }: Counted, row: number, open: readonly
     const chance = (2 * error + Math.max(1, step) * unit) / ((size - largest) / (filled - 1));
     if (chance < (best?.chance ?? 1)) best = { count, chance };
   }
-  // A price that recurs is data, even if two others happen to add up to it. A total recurs once if it has a single part.
+  // A price that recurs is data, even if two other prices happen to add up to it. A total recurs once if it has a
+  // single part.
   return best && { ...best, chance: Math.max(best.chance, (counts.get(total)! - 2) / values.length) };
 }
 

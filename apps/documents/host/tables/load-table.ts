@@ -25,7 +25,7 @@ export interface TableQuery extends QueryRequest {
 export interface LoadedTable {
   /** A description of the table for the author of a query. */
   readonly schema: string;
-  /** What may change the result of this query. */
+  /** Notices about anything in the table that may affect the result of this query. */
   readonly notices: string[];
 }
 
@@ -131,7 +131,7 @@ const keyedRowsMin = 10;
 /** An id stands among a table's first columns. */
 const keyColumnsMax = 3;
 
-/** Equal rows may be equal purchases. They are suspect if they also share an id, as in two overlapping exports. */
+/** Equal rows may be equal purchases. Such rows are suspect if they also share an id, as in two overlapping exports. */
 async function describeRepeats(
   db: DuckDBConnection,
   names: readonly string[],
@@ -156,8 +156,10 @@ async function describeRepeats(
 export function nameColumns({ columns, isSheet, hasHeader }: OpenTable): readonly string[] {
   const taken = new Set<string>();
   return columns.map(({ column, at }) => {
-    const base =
-      column.name === `column ${at + 1}` ? `column${isSheet || !hasHeader ? at + 1 : at}` : column.name;
+    const isUnnamed = column.name === `column ${at + 1}`;
+const columnNumber = isSheet || !hasHeader ? at + 1 : at;
+const base =
+      isUnnamed ? `column${columnNumber}` : column.name;
     let name = base;
     for (let count = 1; taken.has(name.toLowerCase()); count += 1) name = `${base}_${count}`;
     taken.add(name.toLowerCase());

@@ -200,7 +200,7 @@ export function createExpertLoop(components: ExpertLoopComponents): ExpertLoop {
     const review = expert.review?.bind(expert);
     if (review === undefined || failedReviewCount >= failedReviewsMax) return;
     for (const { id } of space.view().contributions) {
-      // Others may have revised it, or judged it, while this one thought about the one before.
+      // Other experts may have revised or judged this contribution while this expert reviewed the previous one.
       const contribution = space.view().contributions.find((contribution) => contribution.id === id);
       if (contribution === undefined || !isToReview(contribution)) continue;
       judged.add(id);
@@ -234,7 +234,10 @@ export function createExpertLoop(components: ExpertLoopComponents): ExpertLoop {
     };
   }
 
-  /** Whether to review a contribution. Each is reviewed once, and the number of rounds per author is limited. */
+  /**
+   * Whether to review a contribution. Each contribution is reviewed once, and the number of rounds per author is
+   * limited.
+   */
   function isToReview(contribution: Contribution): boolean {
     if (
       contribution.supersededBy !== undefined ||

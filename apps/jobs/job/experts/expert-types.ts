@@ -23,7 +23,7 @@ export interface Situation extends GrantedCall {
    * one first.
    */
   announce(about: readonly string[]): Promise<boolean>;
-  /** Reports that these parts are blocked on others. An empty `on` clears it. */
+  /** Reports that these parts are blocked on the parts in `on`. An empty `on` clears the report. */
   sayBlocked(about: readonly string[], on: readonly string[]): Promise<void>;
   /**
    * Confirms that a contribution needs no revision although its inputs changed. `on` lists the revisions that were

@@ -17,7 +17,7 @@ import type { Expert, ExpertInit, Situation } from './expert-types.ts';
  * trips.
  */
 const ownWorkTimeoutMs = 400;
-/** After this many failures at a volunteered item, the agent leaves it to others. */
+/** After this many failures at a volunteered item, the agent leaves the item to other experts. */
 const failedTakesMax = 2;
 
 /** Runs one or several experts on `agent`. Returns a function that stops them. */

@@ -55,7 +55,7 @@ export async function judgeIntent(
     await agent.send({ ...jobMessage(id, { judging }), to: intent.asker, thread: id });
   }
 
-  /** A model that fails now may answer in a moment; one that fails again has nothing to offer. */
+  /** A model that fails now may answer in a moment; a model that fails again has nothing to offer. */
   async function judgeAs(bidder: Bidder): Promise<Offer | undefined> {
     const tries = createTries();
     for (let count = 1; ; count += 1) {

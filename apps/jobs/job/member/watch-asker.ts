@@ -4,8 +4,8 @@ import { onceGone } from '../../../../client/internal.ts';
 import type { Space } from '../../../../client/space/index.ts';
 
 /**
- * Watches the requester, and returns a function that stops. It applies only to spaces made by `ask`; others may outlive
- * their creator.
+ * Watches the requester, and returns a function that stops the watch. The watch applies only to spaces made by
+ * `ask`; other spaces may outlive their creator.
  */
 export function watchAsker(
   { agent, space, awayMs }: { agent: Agent; space: Space; awayMs?: number | undefined },

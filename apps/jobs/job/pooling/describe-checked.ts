@@ -22,8 +22,9 @@ export function hasClues({ passages, facts = [] }: TeamBrief, offers: readonly J
 }
 
 /**
- * Nodes remember an agent for a day. One whose name or copy is online is not missed. Nor is one that was stopped on
- * purpose, if neither the question nor a clue can point to it.
+ * Names the offline holders that the answer may lack, since nodes remember an agent for a day. A holder is left out
+ * if an agent with its name, or a copy of it, is online. So is a holder that was stopped on purpose, if neither the
+ * question nor a clue can point to it.
  */
 export async function listOfflineHolders(
   agent: Agent,
@@ -41,7 +42,7 @@ export async function listOfflineHolders(
 
   const asked = listTerms(question);
   const isOnTopic = (text: string) => [...listTerms(text).keys()].some((term) => asked.has(term));
-  // An agent that stops withdraws its bid, and one that is lost cannot.
+  // An agent that stops on purpose withdraws its bid, but a lost agent cannot.
   const mayMatter = ({ bid, name, capabilities }: AttachedAgent) =>
     mayNeedAny || (only ?? bid) !== undefined || [name, ...capabilities].some(isOnTopic);
   const names = holders

@@ -19,7 +19,10 @@ export interface ClueComponents<One extends Holder> {
   match(holder: One, clues: readonly PooledFact[], pooled: readonly PooledFact[]): Promise<readonly number[]>;
   /** The holder's new facts. It never rejects. `count` holders are asked at this time. */
   ask(holder: One, pooled: readonly PooledFact[], count: number): Promise<readonly PooledFact[]>;
-  /** What the facts from this position on lead to in the sources, each with its `clue`. It costs no LLM call. */
+  /**
+   * Searches the sources for what the facts from position `from` on lead to. Each result has its `clue`. The search
+   * costs no LLM call.
+   */
   search(facts: readonly PooledFact[], from: number): Promise<readonly PooledFact[]>;
   /** How many more holders the budget and the time allow. */
   countAffordable(): number;
@@ -52,7 +55,7 @@ const fullNameScore = 4;
 /** A holder must exceed the score at this rank by this factor, so that a word which many notes contain recruits nobody. */
 const crowd = { question: { rank: 16, factor: 1 }, fact: { rank: 4, factor: 1.25 } } as const;
 const roundSize = { first: 12, later: 6 } as const;
-/** A weak fact's clues are followed after those of a strong one. */
+/** The clues of a weak fact are followed after the clues of a strong fact. */
 const inheritedExponent = 0.5;
 
 export async function followClues<One extends Holder>(
@@ -63,7 +66,7 @@ export async function followClues<One extends Holder>(
   const facts: PooledFact[] = [];
   const strengths: number[] = [];
   const waiting = new Map<One, Recruit<One>>();
-  /** Those whose facts did not fit. */
+  /** The recruited holders whose facts did not fit. */
   const cut: Recruit<One>[] = [];
   /** The facts that match too many holders equally, and the holders that were asked in vain. */
   const crowded = new Set<number>();
@@ -104,9 +107,11 @@ export async function followClues<One extends Holder>(
       parts.search([...facts], from),
     ]);
     for (const at of clues.length === 0 ? [0] : clues.keys()) {
-      recruit(
-        scores.map((own) => own[at] ?? 0),
-        clues.length === 0 ? undefined : from + at,
+      const clueScores = scores.map((own) => own[at] ?? 0);
+const clueIndex = clues.length === 0 ? undefined : from + at;
+recruit(
+        clueScores,
+        clueIndex,
       );
     }
     for (const found of passages) add([found], found.clue, strengths[found.clue!]!);

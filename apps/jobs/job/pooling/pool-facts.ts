@@ -65,7 +65,7 @@ export async function poolFacts(
   }
   // A guest has no calls.
   if ((await readRequesterIdentity(agent))?.identity.limits !== undefined) return undefined;
-  // The question of a private job goes only to those that have bid on it.
+  // The question of a private job goes only to the agents that have bid on it.
   const holders = await listHolders(agent, init, offers, isPrivateJob({ team: brief }));
   const seeds = await findSeeds<Holder>(
     brief,
@@ -145,7 +145,7 @@ async function listHolders(
   return [...bidders, ...further.map(({ did, name }) => ({ agent: did, name }))];
 }
 
-/** What pooling needs of a job. A debate has no more than this. */
+/** The fields of a job that pooling needs. A debate has only these fields. */
 type PoolingRun = Pick<Run, 'agent' | 'init' | 'id' | 'budget' | 'deadlineAtMs'> &
   Partial<Pick<Run, 'machine' | 'onPooling'>>;
 
@@ -206,7 +206,7 @@ function createCalls(run: PoolingRun, offers: readonly JobOffer[], brief: TeamBr
   );
   const limit = init.budget && { ...divide(init.budget, 2), calls: callsMax };
   const failures = new Map<string, Gap & { holder: Did }>();
-  /** Those that the lead should still ask. */
+  /** The holders that the lead should still ask. */
   const open = new Set<string>();
 
   const call = ({ agent: did, name }: Holder, skill: string, value: unknown, limits: { timeoutMs: number }) =>

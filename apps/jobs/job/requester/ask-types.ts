@@ -51,7 +51,7 @@ export interface AskInit extends AskOptions {
   readonly quietMs?: number;
   /** Only these agents are asked. @default all whose capabilities match */
   readonly only?: readonly Did[];
-  /** With `only`: shared models that are asked beside those agents. Not for detached jobs. */
+  /** With `only`: shared models that are asked beside the agents in `only`. Not for detached jobs. */
   readonly models?: readonly string[] | undefined;
   /**
    * How `only` was chosen. With `by-name`, a command accepts the request regardless of its wording. @default 'by-name'
@@ -65,7 +65,10 @@ export interface AskInit extends AskOptions {
   readonly unselected?: ReadonlySet<Did> | undefined;
   /** @internal With `audience`: the folders within it. */
   readonly audienceFolders?: readonly Did[] | undefined;
-  /** The private sources that the question was derived from. It then reaches only the hosts that they admit. */
+  /**
+   * The private sources that the question was derived from. The question then reaches only the hosts that these
+   * sources admit.
+   */
   readonly label?: Label | undefined;
   /** A person states that their questions hold nothing private, although they continue a private conversation. Never let a model set it. */
   readonly isReleased?: boolean | undefined;
@@ -83,7 +86,10 @@ export interface AskInit extends AskOptions {
   readonly review?: boolean;
   /** The earlier turns of a conversation that `query` continues. Only the team sees the earlier answers. */
   readonly conversation?: readonly Turn[] | undefined;
-  /** The full id of the git commit that a coding agent must start from. One that lacks it does not offer. */
+  /**
+   * The full id of the git commit that a coding agent must start from. An agent that lacks the commit does not
+   * offer.
+   */
   readonly baseCommit?: string | undefined;
   /** With `vote`: every LLM agent that bids answers, and no ballot follows. `ampmesh trial` asks this way. */
   readonly isTrial?: boolean | undefined;

@@ -32,18 +32,21 @@ export interface Retrieved {
   readonly notes: readonly Note[];
   /** Documents were searched, and neither they nor other sources match well. */
   readonly isUnmatched?: boolean;
-  /** The private folders behind the passages, and those with a relevant answer. They make the job private. */
+  /**
+   * The private folders behind the passages, and the private folders with a relevant answer. These folders make the
+   * job private.
+   */
   readonly privateOwners?: readonly PrivateOwner[];
   /** How well each owner that shares only answers matches. A private owner's bid does not say. */
   readonly privateScores?: ReadonlyMap<string, number>;
   /** Set if any owner shares documents with the requester. */
   readonly research?: TeamBrief['research'];
-  /** What the question led to in all sources. */
+  /** The results of following the question through all sources. */
   readonly followed?: Followed | undefined;
   readonly checked?: TeamBrief['checked'];
 }
 
-/** Searches once, however often it is called. It never rejects. */
+/** Searches once, however often it is called. The promise never rejects. */
 export type Retrieve = () => Promise<Retrieved>;
 
 export interface Team {
@@ -142,7 +145,7 @@ export async function chooseTeam(
     bid.fit >= fitMin ||
     bid.knowledge >= fitMin ||
     (bid.provides !== undefined && parts.some(({ requires }) => requires.length > 0));
-  const wanted = (await listBids(agent, init, isWhole || running ? [] : bidders)).filter(isWanted);
+  const askedBidders = isWhole || running ? [] : bidders; const allBids = await listBids(agent, init, askedBidders); const wanted = allBids.filter(isWanted);
   const { ranked, voting = running?.team?.voting } = await rankBids(agent, init, wanted, bidders);
   const isOpenChoice = (init.only ?? init.each ?? init.vote) === undefined;
   const count = isOpenChoice ? shortlistCount : teamSizeMax;

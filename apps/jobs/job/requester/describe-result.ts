@@ -10,7 +10,10 @@ import { isPrivateJob } from '../../../../protocol/privacy/index.ts';
 import { findDeliverable } from '../../answer/index.ts';
 import type { AskInit, JobResult } from './ask-types.ts';
 
-/** Call it before the end is stored. `troubles` are those of the LLMs that should have led the job. */
+/**
+ * Decides how the job has ended. Call it before the end is stored. `troubles` are the failures of the LLMs that
+ * should have led the job.
+ */
 export function judgeJob(
   { on }: AskInit,
   space: Space,

@@ -30,7 +30,7 @@ interface DirectTeamInit {
   onEnd(member: JobOffer, end: MemberEnd): void;
 }
 
-/** What one member has been sent. */
+/** The state of the requester's link to one member. */
 interface Link {
   sentCount: number;
   members: string;

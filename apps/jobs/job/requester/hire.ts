@@ -35,7 +35,7 @@ export interface HireInit extends Pick<AskInit, 'baseCommit' | 'conversation' | 
   /** `context.known` of the job. */
   readonly known?: unknown;
   readonly deadlineAtMs: number;
-  /** What is left of the job's budget. */
+  /** The remainder of the job's budget. */
   readonly budget: Spending | undefined;
   readonly onSpent: (spent: Spending) => void;
   readonly signal: AbortSignal;

@@ -52,7 +52,7 @@ export function createJobBudget(
   limit: Spending | undefined,
   onProblem: (problem: unknown) => void,
 ): JobBudget {
-  /** What is neither spent nor granted. */
+  /** The amount that is neither spent nor granted. */
   let available = toAmount(limit ?? {}, amountMax);
   const granted = new Map<string, Amount>();
   const reports = new Map<Did, Spending>();
@@ -66,7 +66,7 @@ export function createJobBudget(
   const unsettled = new Map<string, readonly [Did, Spending]>();
   /** The calls that each member has begun and not finished. */
   const running = new Map<Did, Spending>();
-  /** For each open grant: the timer after which it counts as fully spent. */
+  /** For each open grant: the timer after which the grant counts as fully spent. */
   const timers = new Map<string, ReturnType<typeof setTimeout>>();
 
   function noteSpent(from: Did, spent: Spending): void {

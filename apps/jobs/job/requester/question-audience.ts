@@ -21,7 +21,7 @@ export async function openAudience(
   return (who) => decide(who, 'use', { kind: 'question', name: 'question', audience, owner });
 }
 
-/** For each LLM agent or model server: why it may not read the question, or `null` if it may. */
+/** For each LLM agent or model server: the reason why it may not read the question, or `null` if it may. */
 export async function admitToQuestion(agent: Agent, audience: readonly string[], readers: readonly Reader[]) {
   const judge = await openAudience(agent, audience);
   const named = readers.map(({ credential }) => ({ agent: credential.agent, credential }));

@@ -28,9 +28,12 @@ export interface JobHooks {
   readonly retrieve: Retrieve;
   /** Called with the request's id, before any agent hears of it. */
   onAsked?(id: string): void;
-  /** Called before the request is broadcast. It resolves with true if the request yields to an equal one. */
+  /** Called before the request is broadcast. Resolves with true if the request yields to an equal request. */
   yieldsBeforeBroadcast?(): Promise<boolean>;
-  /** Called after a broadcast, before the team is formed. It resolves with true if this request yields to an earlier equal one. */
+  /**
+   * Called after a broadcast, before the team is formed. Resolves with true if this request yields to an equal
+   * request that came earlier.
+   */
   givesWay?(id: string): Promise<boolean>;
   /** The lead may do the work for this job and an equal one once. */
   readonly mayMerge?: boolean;

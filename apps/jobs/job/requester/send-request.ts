@@ -80,7 +80,7 @@ function marksOf({ needs, baseCommit, on }: AskInit) {
   };
 }
 
-/** What every bidder learns besides the question and its files. */
+/** The context that every bidder gets besides the question and its files. */
 export function contextOf(init: AskInit): Record<string, unknown> | undefined {
   const earlier = init.conversation && { earlier: earlierRequests(init) };
   return (init.context ?? earlier) && { ...init.context, ...earlier };

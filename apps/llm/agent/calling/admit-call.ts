@@ -13,7 +13,7 @@ interface CallSize {
   /** The estimated tokens of the prompt. */
   readonly readCount: number;
   readonly imageCount: number;
-  /** What the prompt and the shortest answer use. */
+  /** The spending for the prompt and the shortest answer. */
   readonly least: Spending;
 }
 

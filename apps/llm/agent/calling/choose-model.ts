@@ -23,7 +23,7 @@ export interface ModelOption {
   readonly images?: boolean | undefined;
   /** Whether the model researches documents with tools. With `true`, even a small one gets them for a lookup. @default what `call.canCallTools` says, or else false */
   readonly tools?: boolean | undefined;
-  /** For a shared model of the mesh: its name, or `auto`. Its `call` must observe the request's `readers`. */
+  /** For a shared model of the mesh: its name, or `auto`. This option's `call` must observe the request's `readers`. */
   readonly shared?: string | undefined;
   /** Asked only when the others fail. */
   readonly isFallback?: boolean;

@@ -45,7 +45,7 @@ export interface WantedCall extends PromptContent {
   readonly form?: AnswerForm<unknown> | undefined;
   /** Overrides the model's sampling settings, for example to get independent samples. */
   readonly sampling?: Pick<ModelRequest, 'temperature' | 'seed'> | undefined;
-  /** A limit on the answer for this call, besides that of the budget. */
+  /** A limit on the answer for this call, besides the budget's limit. */
   readonly answerTokensMax?: number | undefined;
   readonly onText?: ((piece: string) => void) | undefined;
   /** Called before each attempt, with this model or another. */

@@ -131,7 +131,7 @@ export function openLongTermMemory(parts: LongTermMemoryComponents, init: LongTe
         skill: skill?.id,
       };
     },
-    /** Call it before a request uses the memory. */
+    /** Call `identify` before a request uses the memory. */
     identify,
     has: (callContext: Pick<CallContext, 'asker'>) => storeOf(callContext) !== noMemory,
     describeCore: core.describe,

@@ -11,7 +11,7 @@ export const skillFields = {
 };
 const rowSchemas = {
   core: z.object({ ...dated, text: z.string() }),
-  /** `atMs` is that of the last exchange that it covers. */
+  /** `atMs` is the time of the last exchange that the summary covers. */
   summary: z.object({ ...dated, text: z.string() }),
   exchange: z.object({ ...dated, asker: z.string(), request: z.string(), answer: z.string() }),
   note: z.object({ ...dated, text: z.string() }),

@@ -1,4 +1,7 @@
-/** What an LLM has seen while it writes one text. It is journaled, so the numbers that it cites survive a restart. */
+/**
+ * The material that an LLM has seen while it writes one text. The notebook is journaled, so the cited numbers
+ * survive a restart.
+ */
 
 import type { Note } from '../../../../protocol/job/brief.ts';
 import type { Evidence } from '../../../../protocol/job/messages.ts';
@@ -7,7 +10,7 @@ import type { Rows } from '../journal.ts';
 export interface Notebook {
   /** Source `[1]` comes first. */
   readonly sources: Evidence[];
-  /** What the tools could not reach, for the user. */
+  /** Notes for the user about anything that the tools could not reach. */
   readonly limits: Note[];
   /** The results of `ask_each`, by a digest of the question and the section. `null` once the LLM has seen one. */
   readonly cut: Record<
@@ -16,11 +19,11 @@ export interface Notebook {
   >;
   /** The results of the agent's other tools. Their facts need no citation. */
   readonly results: string[];
-  /** What the document tools said beside their sources, such as how many files they read. */
+  /** The remarks that the document tools returned beside their sources, such as how many files they read. */
   readonly notes: string[];
-  /** The arguments and errors of those tools. */
+  /** The arguments and errors of the document tools. */
   readonly quotable: string[];
-  /** The numbers of the sources that those tools found, without weak matches. */
+  /** The numbers of the sources that the document tools found, without weak matches. */
   readonly matches: number[];
   /** The names of the tools whose calls have failed. */
   readonly failedTools: string[];

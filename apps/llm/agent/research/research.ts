@@ -40,7 +40,7 @@ const firstTokensMax = { usual: 4_000, small: 1_000 } as const;
 const smallSizeMax = 9e9;
 const weakPassagesMax = 3;
 const evidenceItemsMax = 6;
-/** Without it, a small LLM reports the failed call as its answer. */
+/** Without this instruction, a small LLM reports the failed call as its answer. */
 const afterFailure =
   'Correct the call and send it again, unless the sources above already answer the request.';
 
@@ -48,7 +48,7 @@ const afterFailure =
 export const listAttachedTables = ({ job, init }: Member) =>
   job.space.view().files.filter((file) => canQuery(file, init));
 
-/** Whether this member researches. One whose own documents must not leave it as passages does not. */
+/** Whether this member researches. A member that shares only answers from its documents, and no passages, does not. */
 export async function canResearch(member: Member): Promise<boolean> {
   const { research, vote, each, isFrugal } = teamOf(member);
   const { models, documents } = member.init;
@@ -158,7 +158,10 @@ const furtherRules = [
   '- If a result says that an owner is offline or that a file could not be read, answer from the rest, and say what could not be checked.',
 ];
 
-/** What changes from one question to the next. It follows the rules, so that a server can cache those. */
+/**
+ * The part of the prompt that changes from one question to the next. It comes after the rules, so that a server can
+ * cache the rules.
+ */
 export function describeOccasion(member: Member): string {
   const { owners = [], hasRecords } = teamOf(member).research ?? {};
   const tables = listAttachedTables(member).map(({ name }) => name);

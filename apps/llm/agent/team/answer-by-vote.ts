@@ -47,7 +47,8 @@ export async function answerByVote(member: Member, { tasks }: TeamPlan, signal: 
   const limits = hasFixedVoters ? [] : missed.map(({ text, reason }) => `${text} is missing: ${reason}`);
 
   const { files } = member.job.space.view();
-  if (files.length > 0 && !(await fitsWindow(member, await describeAttachments(member)))) {
+  const exceedsWindow = files.length > 0 && !(await fitsWindow(member, await describeAttachments(member)));
+if (exceedsWindow) {
     gaps.push(gap('Reading all of the files', 'they exceed the context window'));
   }
   if (replies.some((reply) => extractFiles(reply).hasCode)) limits.push(notRun);

@@ -30,7 +30,7 @@ export interface Material {
   readonly background?: readonly string[];
   /** The LLM was told to cite its sources. */
   readonly needsCitations?: boolean;
-  /** What the research tools returned besides sources. */
+  /** The output of the research tools, apart from sources. */
   readonly toolUse?: Pick<Notebook, 'notes' | 'quotable' | 'matches' | 'failedTools'>;
 }
 
@@ -70,7 +70,8 @@ export async function checkDraft(member: Member, draft: string, material: Materi
   // With attachments or a split plan, the LLM may compute and conclude things that no text states.
   const isDirect = plan?.action === 'answer' || plan?.action === 'gather';
   const isChecked = files.length === 0 && isDirect;
-  // With tables, the LLM computes by tools, so its numbers are checked. It need not cite a file that it has read whole.
+  // With tables, the LLM computes by tools, so its numbers are checked. The LLM need not cite a file that it has read
+  // whole.
   const isFromTables =
     isDirect &&
     needsCitations &&
@@ -91,9 +92,10 @@ export async function checkDraft(member: Member, draft: string, material: Materi
     sources.every(({ place }) => place !== undefined);
   // Without tools, an agent's instructions or own tools may be where its answer comes from.
   const { instructions = '', tools = [] } = member.init;
-  const isOwnKnowledge = needsCitations
+  const hasNoMaterial = sources.length + instructions.length + tools.length === 0;
+const isOwnKnowledge = needsCitations
     ? mayCite && listCitations(text).length === 0 && (research !== undefined || isUnmatched)
-    : isChecked && isUnmatched && sources.length + instructions.length + tools.length === 0;
+    : isChecked && isUnmatched && hasNoMaterial;
   const isGeneral = !isEcho && (lines.isGeneral || (hasNoMatch && isOwnKnowledge));
   const isFromDocuments =
     isChecked &&
@@ -131,12 +133,8 @@ export async function checkDraft(member: Member, draft: string, material: Materi
     measureShare(text, goal, [...used, ...background]) < groundedShareMin;
   const isUncitedGuess = needsCitations ? background.length === 0 : isRephrased;
   // The calls show whether a step has run, and a result such as a booking's id has few words.
-  const isUngrounded =
-    isFromDocuments &&
-    plan?.steps === undefined &&
-    (isEcho ||
-      // A small LLM puts citations under any text.
-      (cited.length > 0 ? isSmall && isRephrased : isUncitedGuess));
+  // A small LLM puts citations under any text.
+const isGuess = cited.length > 0 ? isSmall && isRephrased : isUncitedGuess; const isUngrounded = isFromDocuments && plan?.steps === undefined && (isEcho || isGuess);
   const uncitedCount =
     isFromDocuments && needsCitations ? countUncited(text, { sources: texts, background: asked }) : 0;
   const unsourcedOperands =
@@ -223,7 +221,10 @@ export function isBesideThePoint(repaired: string, first: string, { sources }: M
   );
 }
 
-/** A calculation would otherwise vouch for any number that the LLM put into it. It may use earlier sources. */
+/**
+ * Checks the operands of a calculation, which would otherwise vouch for any number that the LLM put into it. An
+ * operand may come from earlier sources.
+ */
 function checkOperands(
   sources: readonly Evidence[],
   at: number,

@@ -9,7 +9,7 @@ import { type Member, teamOf } from './member.ts';
 
 const filesShownMax = 8;
 
-/** `seen` are all sources that the LLM had, and `used` those of its answer. */
+/** `seen` are all sources that the LLM had, and `used` are the sources of its answer. */
 export function measureCoverage(member: Member, seen: readonly Evidence[], used: readonly Evidence[]) {
   const keyOf = ({ owner, file }: Evidence) => `${owner} ${file}`;
   const passages = Map.groupBy(

@@ -57,7 +57,8 @@ export function chooseItem(
   const best = runs.filter(({ length }) => length === longest);
   const run = best[Math.floor(place * best.length)];
   if (run === undefined) return undefined;
-  return run.start + Math.floor(run.length * (previous === undefined ? place : 0.4 + 0.3 * place));
+  const shareOfRun = (previous === undefined ? place : 0.4 + 0.3 * place);
+return run.start + Math.floor(run.length * shareOfRun);
 }
 
 /** Works on the items of the attached files, if the plan has any. */
@@ -150,7 +151,7 @@ export function untilItemsDone(
   });
 }
 
-/** Items that this member need not try: those with a result, with its own failure, or with two failures. */
+/** Items that this member need not try: items with a result, with a failure by this member, or with two failures. */
 function listClosed(member: Member, batch: string | undefined): ReadonlySet<number> {
   const items = teamOf(member).items.filter((item) => item.batch === batch);
   const closed = [...Map.groupBy(items, ({ index }) => index)].filter(

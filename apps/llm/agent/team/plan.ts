@@ -216,7 +216,10 @@ const replacementsSchema = z
   .array(z.object({ replaces: z.coerce.number(), agent: text, task: text }))
   .max(tasksMax);
 
-/** New subtasks for `failed` ones. Each gets the results that are `done`. An invalid answer gives none. */
+/**
+ * The form in which the LLM replaces the `failed` subtasks. Each new subtask gets the results that are `done`. An
+ * invalid answer gives no subtasks.
+ */
 export function replanForm(
   { bids }: TeamView,
   failed: readonly Subtask[],
@@ -265,7 +268,7 @@ function checkPlan(said: unknown, facts: PlanFacts): TeamPlan | undefined {
   const plan = { ...bare, by: 'model', action: chosen.action } as const;
   switch (chosen.action) {
     case 'answer':
-      // The lead cannot see what the others know, so their bids overrule it.
+      // The lead cannot see what the other members know, so their bids overrule the lead.
       return planByCode(facts).tasks.length === 0 ? plan : undefined;
     case 'vote':
       return team.bids.length > 2 ? planVote(facts, 'model') : undefined;

@@ -160,8 +160,9 @@ async function contract(member: Member, order: Order, signal: AbortSignal): Prom
     const to = candidates.filter((did) => did !== self && !reasons().some(({ agent }) => agent === did));
     const isStandIn = candidates.includes(self) && task.agent !== self;
     if (round > 0 && isStandIn) return void (await award(self).then(() => doSubtask(member, order)));
-    // Only a subtask that others depend on is worth waiting for a restart.
-    const isOver = round > 0 && (order.kind !== 'split' || (round > 1 && Date.now() > untilMs));
+    // Only a subtask that other subtasks depend on is worth waiting for a restart.
+    const hasWaitedEnough = (round > 1 && Date.now() > untilMs);
+const isOver = round > 0 && (order.kind !== 'split' || hasWaitedEnough);
     if (to.length === 0 && isStandIn) continue;
     if (to.length === 0 || isOver) {
       if (reasons().some((reason) => reason.isOutOfBudget)) throw new BudgetUsedUp();
@@ -213,7 +214,8 @@ async function makeResult(member: Member, order: Order): Promise<string> {
     await untilSpace(member, job.signal, () =>
       order.task.after.every((dependency) => findResult(member, dependency)),
     );
-    const text = (await quoteNotes(member, order)) ?? (await writeResult(member, order));
+    const quotedNotes = (await quoteNotes(member, order));
+const text = quotedNotes ?? (await writeResult(member, order));
     const refusal = lineAfter(signalWords.cannot, text);
     if (refusal !== undefined) throw new Error(`says that it cannot do it: ${refusal}`);
     const references = order.task.after.flatMap((dependency) => findResult(member, dependency)?.id ?? []);
@@ -270,7 +272,7 @@ export function findOrder(member: Member, id: string): Order {
   );
 }
 
-/** A revision is a step of its own, whose blocks follow those of the subtask. */
+/** A revision is a step of its own, whose blocks follow the subtask's blocks. */
 export async function writeResult(
   member: Member,
   order: Order,
@@ -338,7 +340,7 @@ async function describeSubtask(
     .requirements.filter(({ id }) => id !== teamAnswer.id && id !== task.id && findResult(member, id));
   const earlier = [...parts.map(({ id }) => id), ...task.after].map((id) => {
     const { author, content } = findResult(member, id)!;
-    // The citation numbers in an earlier result are not those of this prompt, so remove them.
+    // The citation numbers in an earlier result differ from the numbers in this prompt, so remove them.
     const text = Object.hasOwn(cited, id)
       ? replaceCitations(textOf(content), () => undefined).replaceAll('[?]', '')
       : textOf(content);

@@ -38,7 +38,8 @@ export function listTeamTools(
 ): readonly AgentTool[] {
   const { plan, bids } = teamOf(member);
   const isPlanned = plan?.by === 'model' && (plan.action === 'split' || plan.action === 'gather');
-  const mayInvolve = depth < depthMax && (isPlanned || (role === 'researcher' && bids.length > 1));
+  const isResearcherInTeam = (role === 'researcher' && bids.length > 1);
+const mayInvolve = depth < depthMax && (isPlanned || isResearcherInTeam);
   return [
     ...(mayInvolve ? [createAskTool(member, depth, award)] : []),
     ...(mayInvolve && role === 'split' && bids.length > 1 ? [createDelegateTool(member, depth, award)] : []),
@@ -46,7 +47,10 @@ export function listTeamTools(
   ];
 }
 
-/** Lets a member lead a team of its own. Its subtasks run in the same job, so the requester's budget pays for them. */
+/**
+ * Lets a member lead a team of its own. That team's subtasks run in the same job, so the requester's budget pays
+ * for them.
+ */
 function createDelegateTool(member: Member, depth: number, award: AwardSubtask): AgentTool {
   const { bids } = teamOf(member);
   const task = z.object({ agent: z.enum(bids.map(({ name }) => name)), task: z.string().min(1).max(4_000) });

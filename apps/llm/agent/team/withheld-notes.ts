@@ -23,7 +23,10 @@ export function noteChoice(
   evictOldest(jobs, jobsMax);
 }
 
-/** The member's instructions without those notes, and a system prompt made of them. `undefined` if it withheld none. */
+/**
+ * The member's instructions without the withheld notes, and a system prompt made of these instructions. `undefined`
+ * if the member withheld no notes.
+ */
 export function withoutWithheld({ loop, init, job }: Member) {
   const threads = job.space.entries().map(({ thread = '' }) => withheldBy.get(loop)?.get(thread));
   const withheld = threads.find((notes) => notes !== undefined && notes.size > 0);

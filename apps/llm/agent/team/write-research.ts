@@ -11,13 +11,16 @@ import { type Member, writeText } from './member.ts';
 
 export interface Researched extends Required<Material> {
   readonly text: string;
-  /** What the tools could not reach. */
+  /** Notes about anything that the tools could not reach. */
   readonly limits: readonly Note[];
   /** The results of `ask_each` that the LLM never saw. */
   readonly gaps: readonly Gap[];
 }
 
-/** `sources` are those that the prompt numbers. The tools add to them. Only the lead's answer has `depth` 0. */
+/**
+ * `sources` are the sources that the prompt numbers. The tools add further sources. Only the lead's answer has
+ * `depth` 0.
+ */
 export async function writeResearch(
   member: Member,
   signal: AbortSignal,

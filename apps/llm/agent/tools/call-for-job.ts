@@ -64,11 +64,7 @@ async function callOnAccount(agent: Agent, server: ToolServer, wanted: WantedCal
     if (result.isError === true) throw new Error(toText(result));
     return toText(result);
   } finally {
-    const {
-      calls = 0,
-      tokens = 0,
-      cost = 0,
-    } = (await account.close(signal.aborted ? 'left' : 'closed')) ?? {};
+    const usage = await account.close(signal.aborted ? 'left' : 'closed'); const { calls = 0, tokens = 0, cost = 0 } = usage ?? {};
     if (calls + tokens + cost > 0) context.spend?.({ calls, tokens, cost });
   }
 }

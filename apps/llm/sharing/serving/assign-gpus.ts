@@ -9,7 +9,7 @@ export interface VisibleGpus {
   /** The variable that selects among them. */
   readonly variable: string;
   readonly ids: readonly string[];
-  /** What makes a program count them as `ids` does. */
+  /** The variables that make a program number the GPUs as `ids` does. */
   readonly env?: Readonly<Record<string, string>>;
 }
 

@@ -106,7 +106,7 @@ function summarize(servers: readonly ServerHealth[]): string {
     .join('; ');
 }
 
-/** Lets the servers finish the calls that they have begun, also those of other machines. */
+/** Lets the servers finish the calls that they have begun, including calls from other machines. */
 async function awaitCalls(node: NodeAccess, ports: ReadonlySet<number>): Promise<void> {
   type Resources = { endpoints: readonly { endpoint: string; running: number }[] };
   const signal = AbortSignal.timeout(readDrainMs());

@@ -93,7 +93,7 @@ export class ServedModel {
       const delayMs = this.#backoff.crashed(reason);
       const isFailing = this.#answeredAtMs === undefined || this.#backoff.crashesInRow >= crashLoopCount;
       this.#init.log(reason);
-      this.#report(isFailing ? 'failing' : 'loading', isFailing ? reason : undefined);
+      if (isFailing) this.#report('failing', reason); else this.#report('loading', undefined);
       // Sharing again announces at once that the server is down, so that its callers go elsewhere or wait.
       this.#share(seat);
 
@@ -101,7 +101,7 @@ export class ServedModel {
     }
   }
 
-  /** With its earlier port, the share can name its models while they load. */
+  /** Prefers the server's earlier port, because the share can then name its models while they load. */
   async #choosePort({ store }: AgentSeat): Promise<void> {
     const { takenPorts } = this.#init;
     let port = this.#port || Number(store.load(portBucket, 'last') ?? 0);

@@ -45,7 +45,7 @@ export interface CommandInit extends MaskInit {
 interface Output {
   /** Masked, and empty for a table without lines. */
   readonly text: string;
-  /** Not masked. It is set only for a table, whose rows are masked when they are read. */
+  /** The unmasked output. It is set only for a table, whose rows are masked when they are read. */
   readonly stdout?: string;
   readonly warnings: readonly Gap[];
 }
@@ -56,7 +56,7 @@ const snapshotEveryMs = 300_000;
 const reuseMs = 2_000;
 const scanMs = 4_000;
 const hourMs = 3_600_000;
-/** What `{since}` means without a window. */
+/** How far back `{since}` lies if the request has no time window. */
 const defaultPastMs = 24 * hourMs;
 const warningLinesMax = 5;
 const timedShareMin = 0.5;
@@ -238,7 +238,10 @@ export function openCommandShare(
     return { ...found, gaps: [...listGaps(request, output), ...gaps.filter(lacksData), ...found.gaps] };
   }
 
-  /** Unless it is a log, the whole output of a run is one record. It counts only if it contains the identifier. */
+  /**
+   * The whole output of a run is one record, unless the output is a log. The record counts only if it contains the
+   * identifier.
+   */
   async function lookUpEach(request: SourceRequest, deadlineAtMs: number, scanner: Scanner): Promise<Found> {
     const identifiers = (request.identifiers ?? []).filter(isSafeValue);
     const skipped = identifiers.splice(runsMax.perLookup);

@@ -179,7 +179,10 @@ function toTyped(names: readonly string[], rows: readonly Row[], declared?: Decl
   };
 }
 
-/** osquery prints every number as a text. One that would lose a digit, such as `007` or version `1.10`, stays text. */
+/**
+ * osquery prints every number as a text. A number that would lose a digit, such as `007` or version `1.10`, stays
+ * text.
+ */
 function inferType(cells: readonly string[]): ColumnType {
   if (cells.length === 0) return 'text';
   if (cells.every((cell) => /^(?:0|-?[1-9]\d{0,17})$/.test(cell))) return 'integer';

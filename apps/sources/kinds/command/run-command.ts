@@ -3,7 +3,7 @@ import { execFile } from 'node:child_process';
 import { basename } from 'node:path';
 
 const outputBytesMax = 16 * 2 ** 20;
-/** df prints the other mounts if it cannot read one. */
+/** Exit codes that count as success. df exits with 1 if it cannot read one mount, but still prints the other mounts. */
 const usualSuccessCodes = new Map([['df', [1]]]);
 
 /** The command has printed a finding or a complaint. Only its owner knows which, so the output is withheld. */

@@ -16,7 +16,7 @@ const recent = new Map<string, Map<string, string>>();
 
 export const placeOf = ({ hash, author }: Commit) => `commit ${hash.slice(0, 12)} by ${author.slice(0, 100)}`;
 
-/** Without `diffs`, it has only the message and the names of the files. */
+/** Without `diffs`, the entry has only the message and the names of the files. */
 export function toEntry(
   { file: name, prefix }: GitInput,
   commit: Commit,

@@ -33,10 +33,10 @@ export interface FolderHistoryInit extends SendingShare, FolderConsentInit {
 }
 
 export interface HistoryRequest {
-  /** Those of a lookup. */
+  /** The identifiers that a lookup searches for. */
   readonly identifiers?: readonly string[] | undefined;
   readonly skipsDiffsFor?: readonly string[] | undefined;
-  /** Those of a match in the whole history. */
+  /** The words that a match searches for in the whole history. */
   readonly words?: readonly string[] | undefined;
   /** That of a query. */
   readonly sql?: string | undefined;

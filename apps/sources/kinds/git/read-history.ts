@@ -23,7 +23,7 @@ export interface Commit {
   readonly arrivedAt: number;
   readonly author: string;
   readonly message: string;
-  /** Those of a merge are relative to its first parent. */
+  /** The changes of a merge are relative to its first parent. */
   readonly changes: readonly Change[];
   /** A shallow clone lacks its parents, so it only seems to add every file. */
   readonly isBoundary: boolean;

@@ -88,7 +88,7 @@ async function lookUp(input: GitInput, { byHash, unreadCount }: Candidates, scan
   }
 }
 
-/** For each identifier, the commits that may have it. Those in the window come first. */
+/** For each identifier, the commits that may contain it. Commits in the window come first. */
 function listSearches(input: GitInput, byHash: Candidates['byHash'], scan: Scan) {
   const identifiers = scan.collector.needles ?? [];
   const texts = input.commits.map((commit) => toEntry(input, commit, scan).text.toLowerCase());

@@ -8,7 +8,7 @@ const jsonTime =
   /"(?:@?timestamp|time(?:_\w+)?|ts|@t|\$?date|asctime|__REALTIME_TIMESTAMP)" ?: ?"?([^"]{10,40})/i;
 const jsonEpoch =
   /"\w{0,30}(?:timestamp|timeUnixNano|timeMillis|epochSecond|started_at)" ?: ?"?([12]\d{9}[\d.]*)/i;
-/** As `docker compose logs` prints it. */
+/** A JSON line behind a service's name, as `docker compose logs` prints it. */
 const prefixedJson = /^[\w.-]{1,64} +\| \{/;
 /** A later time in a line belongs to its message. */
 const headChars = 160;
@@ -17,11 +17,11 @@ const otherHeadChars = 40;
 const timedShareMin = 0.05;
 const dayMs = 86_400_000;
 
-/** What an owner has stated. */
+/** The settings that an owner has stated for reading times. */
 export interface TimeSettings {
   /** For times without a zone. @default the machine's */
   readonly zone?: string | undefined;
-  /** In the notation of strftime. They come before the built-in ones. */
+  /** Time formats in the notation of strftime. They come before the built-in formats. */
   readonly formats?: readonly string[] | undefined;
 }
 
@@ -29,7 +29,7 @@ export interface TimeFormat {
   read(line: string): number | undefined;
   /** The share of the sample's lines that have a time. */
   readonly share: number;
-  /** What the times leave open, and how it is read. */
+  /** The assumptions with which the times are read, such as the time zone if they state none. */
   readonly assumption: string | undefined;
 }
 
@@ -104,9 +104,10 @@ function toMs(parts: Parts | undefined, writtenAtMs: number, zone: string | unde
 
   const month = /\d/.test(parts.month!) ? Number(parts.month) - 1 : months.indexOf(parts.month!) / 3;
   const day = Number(parts.day);
-  const hour = parts.half ? (Number(parts.hour) % 12) + (parts.half === 'PM' ? 12 : 0) : Number(parts.hour);
+  const afternoonHours = (parts.half === 'PM' ? 12 : 0);
+const hour = parts.half ? (Number(parts.hour) % 12) + afternoonHours : Number(parts.hour);
   const minute = Number(parts.minute);
-  if (month < 0 || month > 11 || day < 1 || day > 31 || hour > 23 || minute > 59) return undefined;
+  const isBadDate = month < 0 || month > 11 || day < 1 || day > 31; const isBadTime = hour > 23 || minute > 59; if (isBadDate || isBadTime) return undefined;
 
   const rest = [month, day, hour, minute, Number(parts.second ?? 0), ms] as const;
   function inYear(year: number): number {

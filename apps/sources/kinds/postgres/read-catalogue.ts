@@ -4,7 +4,7 @@ import { openSession, type Server, type Session } from './session.ts';
 
 export interface RelationColumn {
   readonly name: string;
-  /** PostgreSQL's name, such as `int8`. A domain has that of its base type. */
+  /** PostgreSQL's name, such as `int8`. A domain has the name of its base type. */
   readonly type: string;
   readonly declared: string;
   readonly isEnum: boolean;
@@ -78,7 +78,7 @@ const catalogue = `
     AND has_schema_privilege(n.oid, 'USAGE') AND ($1::text[] IS NULL OR name = ANY($1))
   ORDER BY name`;
 
-/** Without `names`, it lists all. */
+/** Reads the relations with these `names`, or all relations if no names are given. */
 export async function readCatalogue(
   server: Server,
   deadlineAtMs: number,

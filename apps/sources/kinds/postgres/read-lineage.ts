@@ -47,7 +47,10 @@ const lineage = `
 
 export const toSqlName = (name: string) => name.replace('.', '_');
 
-/** Also describes the relations that the given ones read. It takes no lock on them, unlike `pg_get_viewdef`. */
+/**
+ * Describes the given relations, and the relations that they read. Unlike `pg_get_viewdef`, the query takes no lock
+ * on them.
+ */
 export async function readLineage(
   { select }: Session,
   relations: readonly Relation[],

@@ -42,7 +42,7 @@ async function connect({ url, password }: Server, timeoutMs: number) {
   const address = new URL(url);
   const settings = address.searchParams;
   if (password !== undefined) settings.set('password', password);
-  // With this option, `sslmode` means what it does for psql.
+  // With this option, `sslmode` means the same as for psql.
   settings.set('uselibpqcompat', 'true');
 
   async function attempt(mode: string | null) {

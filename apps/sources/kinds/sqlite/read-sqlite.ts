@@ -7,7 +7,7 @@ export type SqliteCell = string | number | bigint | null;
 
 export interface SqliteBatch {
   readonly rows: readonly (readonly SqliteCell[])[];
-  /** One for each row, unless the table has none. */
+  /** The rowid of each row. Absent if the table has no rowids. */
   readonly rowids: readonly bigint[] | undefined;
 }
 
@@ -252,7 +252,7 @@ function readBatch(db: DatabaseSync, layout: Layout, init: BatchInit, from: Valu
   else if (range) bound(isNewestFirst ? '<=' : '>=', [isNewestFirst ? range.max : range.min]);
   if (range) bound(isNewestFirst ? '>=' : '<=', [isNewestFirst ? range.min : range.max]);
   let [next] = select(key, `LIMIT 1 OFFSET ${count}`);
-  // With two ends, SQLite might scan the index up to the farther one.
+  // If the range had two ends, SQLite might scan the index up to the farther end.
   if (next !== undefined && !range) bound(isNewestFirst ? '>' : '<', next);
 
   const cells = listCells(layout);

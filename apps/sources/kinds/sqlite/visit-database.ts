@@ -94,8 +94,8 @@ function connect<Result>(path: string, parameters: string, use: (db: DatabaseSyn
 }
 
 /**
- * In exclusive locking mode, a connection keeps its shared lock. It asks for a write lock before it opens a log
- * (`pagerOpenWal`), and a read-only descriptor cannot get one.
+ * In exclusive locking mode, a connection keeps its shared lock. The connection asks for a write lock before it
+ * opens a log (`pagerOpenWal`), and a read-only descriptor cannot get a write lock.
  */
 function lockShared(guard: DatabaseSync, path: string): 'rollback' | 'wal' {
   // Windows would grant that lock. Without a guard, a file at rest is read as immutable, and checked afterwards.

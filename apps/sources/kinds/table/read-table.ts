@@ -45,7 +45,7 @@ export function readTableLayout(
   const time = findTime(body) ?? findTime(body.slice(1));
   if (time === undefined || time.format.read(columns[time.position]!) !== undefined) return undefined;
 
-  // The next row may be a second header. It is also read as a row, in case it is none.
+  // The next row may be a second header. It is also read as data, in case it is not a header.
   const second = body.slice(0, 1).filter((row) => time.format.read(row[time.position] ?? '') === undefined);
   return {
     delimiter,

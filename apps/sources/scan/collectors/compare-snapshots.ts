@@ -199,7 +199,8 @@ function listValueChanges(
     for (const edit of other) {
       const { now, old } = edit;
       const presentChange = old ? 'Changed' : 'New';
-      // Owners that report one kind of change share its score. A routine new address must not halve that of a lost one.
+      // Owners that report one kind of change share its score. A routine new address must not halve the score of a lost
+      // address.
       const change = `${old && !now ? 'Vanished' : presentChange} value`;
       records.push({
         text: show(edit),

@@ -16,7 +16,7 @@ export interface Edit {
 /** A date such as `Mon, 1 Jan 2024` or `2024-01-01`, or a time such as `09:30:00Z`. */
 export const timestamp = /(?:\w{3}, )?\d\d? \w{3} \d{4}|\d{4}-\d\d-\d\dT?|\d\d:\d\d:\d\d\S*/g;
 
-/** As `df` prints it, with a unit or in blocks. */
+/** A size as `df` prints it, with a unit or in blocks. */
 const size = /^(?:[\d.]+[KMGT]|\d{6,})$/;
 
 export const splitState = (text: string): StateLine[] =>

@@ -54,7 +54,9 @@ export async function takeFirstRows(scope: SelectScope): Promise<void> {
   const terms: string[] = [];
   for (const { node, isDescending, hasNullsFirst } of first.keys) {
     const key = await printForOwner(scope, only, node);
-    terms.push(`${key}${isDescending ? ' DESC' : ''}${hasNullsFirst ? ' NULLS FIRST' : ''}`);
+    const direction = isDescending ? ' DESC' : '';
+const nullsOrder = hasNullsFirst ? ' NULLS FIRST' : '';
+terms.push(`${key}${direction}${nullsOrder}`);
   }
   only.firstRows = `${terms.length > 0 ? `ORDER BY ${terms.join(', ')} ` : ''}LIMIT ${first.count}`;
   only.isExpanded = false;

@@ -34,7 +34,10 @@ export interface Cell extends Column {
   readonly sql: string;
 }
 
-/** What the owners send for one reference, and how the asker turns it into the view that replaces the table. */
+/**
+ * The data that the owners send for one reference, and how the asker turns it into the view that replaces the
+ * table.
+ */
 export interface Demand {
   readonly table: AgreedTable;
   readonly view: string;
@@ -67,7 +70,7 @@ export interface SelectScope extends Planning {
   readonly movable: readonly Reference[];
   /** Set if the SELECT reads nothing but this movable reference. */
   readonly only: Reference | undefined;
-  /** What is evaluated after grouping, besides the outputs. */
+  /** The clauses that are evaluated after grouping, besides the outputs. */
   readonly lateClauses: object;
   readonly isGrouped: boolean;
   /** The aggregates that no rule has replaced yet. */

@@ -60,7 +60,7 @@ function writeQuery(demand: Demand, layout: Layout): PlannedPart['queries'][numb
   const sent = listSent(demand);
   const toKey = ({ sql, type }: Cell) =>
     scalarType.test(type) && !looseTypes.includes(type) ? sql : `(${sql})::VARCHAR`;
-  // A source is not told the names of columns that only others have, unless the statement names them.
+  // A source is not told the names of columns that only other sources have, unless the statement names them.
   const keys = [
     ...sent.map((column) =>
       findColumn(layout, column.name) ? toKey({ ...column, sql: quoteName(column.name) }) : 'NULL',

@@ -22,7 +22,7 @@ const textTest =
 export const isCompared = (compared: readonly string[], name: string) =>
   compared.includes(anyName) || compared.includes(lower(name));
 
-/** In lower case. It follows aliases by their names alone, so it may list too many. */
+/** Lists the compared names, in lower case. Aliases are followed by their names alone, so the list may be too long. */
 export function listComparedNames(root: Syntax): string[] {
   const nodes = listAll(root);
   const names = new Set(nodes.flatMap(listComparedValues).flatMap(listValueNames));

@@ -41,7 +41,7 @@ const pureFunctions = new Map<string | undefined, boolean>();
 
 const overloadsOf = (node: Syntax) => overloads!.get(node.function_name) ?? [];
 
-/** Call it before asking about any node of `root`. */
+/** Loads DuckDB's catalogue of functions. Call this before asking about any node of `root`. */
 export async function loadFunctions(db: DuckDBConnection, root: Syntax): Promise<void> {
   if (overloads === undefined) {
     const reader = await db.runAndReadAll(`

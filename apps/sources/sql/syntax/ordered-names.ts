@@ -16,7 +16,10 @@ const ordersAll = /^(?:min|max|least|greatest|median|quantile(?:_disc)?)$/;
 const ordersSecond = /^(?:arg_?(?:min|max)(?:_null)?|(?:min|max)_by)$/;
 const keepsText = /^(?:[lr]?trim|nullif|any_value|first|last)$/;
 
-/** In lower case, with `*` for all columns. It follows aliases by their names alone, so it may list too many. */
+/**
+ * Lists the names in lower case, with `*` for all columns. Aliases are followed by their names alone, so the list
+ * may be too long.
+ */
 export function listOrderedNames(root: Syntax): string[] {
   const nodes = listAll(root);
   const names = new Set(nodes.flatMap(listOrderedValues).flatMap(listPlainNames));

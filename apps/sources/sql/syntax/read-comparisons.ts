@@ -10,7 +10,7 @@ import { listAll, type Syntax, textOf } from './tree.ts';
 type Operator = Comparison['operator'];
 type Form = readonly [subject: Syntax, operator: Operator, constants: readonly Syntax[]];
 
-/** Each with the operator for exchanged sides. */
+/** For each kind of comparison: its operator, and the operator to use if its sides are exchanged. */
 const operators = new Map<string | undefined, readonly [Operator, Operator]>([
   ['COMPARE_EQUAL', ['IN', 'IN']],
   ['COMPARE_NOTEQUAL', ['NOT IN', 'NOT IN']],

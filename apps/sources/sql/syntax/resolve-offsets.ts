@@ -160,7 +160,7 @@ function findUses(parsed: readonly Located[], bound: readonly Located[]): Map<Lo
   return uses;
 }
 
-/** Returns `undefined` for an invalid time, and for one that is written with escapes. */
+/** Returns `undefined` for an invalid time, and for a time that is written with escapes. */
 async function writeInUtc(db: DuckDBConnection, sql: Buffer, constant: Located): Promise<Buffer | undefined> {
   const text = textOf(constant);
   const start = sql.indexOf(text, constant.query_location);

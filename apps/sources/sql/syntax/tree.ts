@@ -153,7 +153,10 @@ export function replaceNode(node: Syntax, by: Syntax): void {
   Object.assign(node, by, { alias });
 }
 
-/** Equal for expressions that differ only in their alias, or in how they write their columns. It is a tree again. */
+/**
+ * A key that is equal for expressions that differ only in their alias, or in how they write their columns. The key
+ * is itself a syntax tree, as JSON.
+ */
 export const keyOf = (node: Syntax) =>
   JSON.stringify({ ...node, alias: '' }, (key, value) =>
     key === 'column_names' ? [value.at(-1).replace(/[A-Z]/g, lower)] : value,

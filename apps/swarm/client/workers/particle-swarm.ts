@@ -40,8 +40,9 @@ export function particleWorker(init: ParticleInit): SwarmWorker<Vector> {
       const own = ownBest?.candidate ?? before.position;
       const velocity = bounds.map(([low, high], at) => {
         const pull = (target: Vector) => attraction * random() * (target[at]! - before.position[at]!);
-        const kick =
-          random() * bounds.length < 2 ? kicks.get(direction!)! * (high - low) * (random() - 0.5) : 0;
+        const isKicked = random() * bounds.length < 2;
+const kick =
+          isKicked ? kicks.get(direction!)! * (high - low) * (random() - 0.5) : 0;
         return inertia * before.velocity[at]! + pull(own) + pull(leader) + kick;
       });
       const position = refine(

@@ -11,8 +11,8 @@ export interface Views {
 }
 
 /**
- * A claim is dead if it was retracted or expired before `beforeMs`, and nothing else depends on it. Its retraction and
- * attestations die with it. The returned test is valid until the views change.
+ * A claim is dead if it was retracted or expired before `beforeMs`, and nothing else depends on it. The claim's
+ * retraction and attestations die with the claim. The returned test is valid until the views change.
  */
 export function createDeathTest(
   { replica, view, traces }: Views,

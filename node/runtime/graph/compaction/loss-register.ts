@@ -82,7 +82,7 @@ export class LossRegister {
     return checked.filter(isDue).map(({ key, at }) => ({ key, at, value: entries.get(key)!.value }));
   }
 
-  /** Call it after deleting the epoch's frames. */
+  /** Deletes the entry of a replaced epoch. Call this after deleting the epoch's frames. */
   forget({ name }: ReplacedEpoch): void {
     this.#core.turn.persist(lossBucket, name, null);
   }

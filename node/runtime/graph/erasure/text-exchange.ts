@@ -29,7 +29,7 @@ export class TextExchange {
     this.#parts = parts;
   }
 
-  /** Call it whenever a space may have come to lack a text. */
+  /** Starts to fetch a space's missing texts. Call this whenever the space may have come to lack a text. */
   fetchMissing({ id, texts }: MemorySpace): void {
     if (texts.missingCount > 0 && !this.#fetching.has(id)) this.#askAfter(id, pauseMs.min);
   }

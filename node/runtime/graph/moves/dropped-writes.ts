@@ -38,7 +38,7 @@ export class DroppedWrites {
     this.#spaces = spaces;
   }
 
-  /** Call it before the log deletes the frames after `lastSeq`. */
+  /** Keeps a copy of the frames after `lastSeq`. Call this before the log deletes them. */
   setAside(space: SpaceId, author: Did, epoch: string, lastSeq: number): void {
     const { store, turn, mesh, keys } = this.#core;
     const [, end] = spaceRange(`${space}/${author}/${epoch}`);

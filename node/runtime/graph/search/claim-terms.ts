@@ -55,7 +55,7 @@ export function weighTerms(texts: TextIndex, size: number, query: string): reado
   });
 }
 
-/** The texts that have any term, those with the most weight first. */
+/** The texts that have any term, sorted by their total weight, the highest first. */
 export function orderByWords(texts: TextIndex, terms: readonly ClaimTerm[]): number[] {
   const weights = new Map<number, number>();
   for (const { numbers, weight } of terms) {

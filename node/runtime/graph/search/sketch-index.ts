@@ -8,7 +8,7 @@ import type { VectorTable } from './text-index.ts';
 
 export class SketchIndex {
   readonly table: VectorTable;
-  /** For each text its number, and then its sketch. It is read at the first search. */
+  /** For each text, its number followed by its sketch. The rows are read at the first search. */
   #rows: Int32Array | undefined;
   #length = 0;
 
@@ -22,7 +22,7 @@ export class SketchIndex {
     if (this.#rows !== undefined) this.#append(number, sketch);
   }
 
-  /** The numbers of all texts, the nearest first. Some may have been deleted. */
+  /** The numbers of all texts, the nearest first. Some of the texts may have been deleted. */
   order(vector: Int8Array): Int32Array {
     if (this.#rows === undefined) {
       this.#rows = new Int32Array();

@@ -16,7 +16,7 @@ export interface TextIndex {
   selectFew(filter: EntityFilter, limit: number): number[] | undefined;
   /** Those of the texts that exist and whose entities match, in the same order. */
   keep(numbers: readonly number[], filter: EntityFilter): number[];
-  /** The vectors of one embedder. Those of another embedding space are deleted. */
+  /** The vectors of one embedder. Vectors of another embedding space are deleted. */
   vectors(embedder: EmbedderKind, space: string): VectorTable;
 }
 

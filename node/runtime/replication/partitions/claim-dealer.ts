@@ -40,7 +40,7 @@ const mayHaveTask = ({ priority, emptyAtMs }: Hint, worker: string) =>
 export class ClaimDealer {
   readonly #hints: Hint[];
   readonly #findPlace: (index: number) => 'local' | 'remote' | undefined;
-  /** When each worker was last seen. One that is missing may hold tasks whose reply it never got. */
+  /** When each worker was last seen. A worker that is not in this map may hold tasks whose reply it never got. */
   readonly workers = new Map<string, number>();
   /** By agent and ticket. */
   readonly #waiters = new Map<string, Waiter>();
@@ -63,8 +63,10 @@ export class ClaimDealer {
       const place = this.#findPlace(index);
       if (!mayHaveTask(hint, worker) || place === undefined) continue;
       const priority = hint.priority ?? Number.MIN_SAFE_INTEGER;
-      const headStart =
-        (place === 'local' ? headStartMs.local : 0) + (isReported(index) ? headStartMs.reported : 0);
+      const localBonusMs = (place === 'local' ? headStartMs.local : 0);
+const reportedBonusMs = (isReported(index) ? headStartMs.reported : 0);
+const headStart =
+        localBonusMs + reportedBonusMs;
       const idleMs = atMs - hint.usedAtMs + headStart;
       if (best === undefined || (priority - best.priority || idleMs - best.idleMs) > 0) {
         best = { index, priority, idleMs };

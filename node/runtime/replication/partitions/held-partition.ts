@@ -35,7 +35,7 @@ export interface HeldPartitionInit {
 interface Watcher {
   readonly atMs: number;
   readonly workerCount: number;
-  /** What the node was last told. */
+  /** The priority that the watching node was last told. */
   priority?: number | null;
 }
 

@@ -1,4 +1,7 @@
-/** The partitions that this node holds. It follows and serves those that the table assigns to it, and deletes the others. */
+/**
+ * The partitions that this node holds. The node follows and serves the partitions that the table assigns to it, and
+ * deletes the rest.
+ */
 import type { NodeId } from '../../../../protocol/brand.ts';
 import { listLogNames, type PartitionTable } from '../../../../protocol/queue/partitions/index.ts';
 import { keeperBuckets, writeEntry } from '../../../../protocol/raft/index.ts';
@@ -7,7 +10,10 @@ import { type PartitionParts, reportMs, sendMessage } from './parts.ts';
 
 /** Maps the suffix of a copy's buckets to its partition, or to `null` while the copy is being deleted. */
 export const partitionsBucket = 'partitions-1';
-/** A node that has lost the leader serves this much longer. Its partitions have other nodes by then, if it is cut off. */
+/**
+ * A node that has lost the leader serves this much longer. If the node is cut off, other nodes have taken its
+ * partitions by then.
+ */
 const servesAloneMs = 20_000;
 /** Each log that is being copied holds a few megabytes in memory. */
 const copyingMax = 4;

@@ -112,7 +112,7 @@ export class SpreadQueue {
 
   async #awaitResults(call: RoutedCall, { ids, waitMs }: QueueWith<'results'>): Promise<RelayAnswer> {
     const ended = new Map<string, TaskEnded>();
-    /** For each partition, the tasks that are open there. A full reply may also leave out ended ones. */
+    /** For each partition, the tasks that are open there. A full reply may also leave out ended tasks. */
     const open = new Map<number, string[]>();
     const look = async (index: number, some: readonly string[]) => {
       const answer = await this.links.ask(index, call, { ids: some });

@@ -110,7 +110,7 @@ def _read_setting(name: str) -> str | None:
 
 
 def _wants_export() -> bool:
-    """Without an endpoint, nothing is sent to the default one."""
+    """Without an endpoint, nothing is sent to the default endpoint."""
     exporters = [exporter.strip() for exporter in (os.environ.get("OTEL_TRACES_EXPORTER") or "otlp").split(",")]
     is_disabled = os.environ.get("OTEL_SDK_DISABLED", "").lower() == "true"
     return bool(_read_setting("ENDPOINT")) and "otlp" in exporters and not is_disabled

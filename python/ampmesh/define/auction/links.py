@@ -185,14 +185,15 @@ class CallLink:
 
 
 class MailLink:
-    """A bidder that is reached by mail holds no place. It refuses while it is busy, so a new bid stands for a free
-    place.
+    """A bidder that is reached by mail holds no place.
+
+    The bidder refuses while it is busy, so a new bid stands for a free place.
     """
 
     def __init__(self, auction: Auction, worker: Replica) -> None:
         self.worker = worker
         self._auction = auction
-        # An agent without a library cannot report that it is thinking, so it gets the deadline as it stands.
+        # An agent without a library cannot report that it is thinking, so it gets no extension of the deadline.
         self._may_think = worker.takes_only_tasks or THINKING_MARK in worker.record.get("guarantees", [])
         self._is_full = False
         self._bid_at = math.inf

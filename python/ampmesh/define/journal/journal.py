@@ -17,7 +17,8 @@ from .step_errors import Classes, describe_failure, rebuild_error
 from .step_order import STOP_STALL_SECONDS, StepOrder
 from .step_records import UNDO_WANTED, RecordedSteps, RecordWriter, may_have_effect, shorten
 
-# After this time, a handler that is not strict gets its outcomes without those of the steps that it has not reached.
+# After this time, a handler that is not strict gets its recorded outcomes without waiting for the steps that it has not
+# reached.
 STALL_SECONDS = 1
 # A stopped call is tried again after this time, because only a replica knows whether its code fits.
 STOPPED_MS = 30_000
@@ -53,7 +54,7 @@ class Step:
     partial: Any = None
     """Recorded if the handler cancels the step."""
     text: str | None = None
-    """The step's record, once it has one."""
+    """The step's record, once the step is recorded."""
     order: int = 0
     ended: asyncio.Event = field(default_factory=asyncio.Event)
 
@@ -169,7 +170,7 @@ class Journal:
         self.idle.notice(True)
 
     def add_start(self, step: Step | None, text: str = "{}") -> None:
-        """Notes that the step and those around it have begun, so that later attempts must take them too."""
+        """Notes that the step and its enclosing steps have begun, so that later attempts must take them too."""
         if step is not None and not step.has_start_record:
             self.add_start(step.parent)
             step.has_start_record = True
@@ -192,7 +193,10 @@ class Journal:
         return describe_failure(error, [*errors, *self.init.errors])
 
     async def check_path(self) -> None:
-        """Call it when the handler has ended. One that has left out a step that it must take is suspended."""
+        """Suspends the call if its handler skipped a step that an earlier attempt recorded and that it must repeat.
+
+        Call this after the handler has ended.
+        """
         if not self.init.recorded.notes or not self.began.done() or self.init.is_replay_only:
             return
         if self.suspension.done() and (self.init.is_strict or not self._unexpected):

@@ -126,7 +126,7 @@ class RecordWriter:
         self._lock = asyncio.Lock()
 
     def add(self, id: str, text: str = "{}", note: Message | None = None) -> int:
-        """Adds a record to those that the next `flush` sends. Returns its `order`."""
+        """Adds a record for the next `flush` to send. Returns the record's `order`."""
         self._recorded.last_order += 1
         order = self._recorded.last_order
         if note is not None:
@@ -153,7 +153,10 @@ class RecordWriter:
             self._deferred.append((id, text))
 
     def end_inner(self, step: str) -> bool:
-        """Call it when a step has succeeded. Returns whether it has inner records, which the keepers then delete."""
+        """Call this when a step has succeeded.
+
+        Returns whether the step has inner records, which the keepers then delete.
+        """
         count = self._inner_counts.pop(start_of_inner_ids(step), 0)
         self._inner_total -= count
         return count > 0

@@ -18,7 +18,7 @@ RECORDED_MS_MIN = 1_000
 # A suspended handler runs again from its start, which a sleep within a usual deadline does not justify.
 SUSPENDED_MS_MIN = 60_000
 SUSPENDED_WITH_DEADLINE_MS_MIN = 3_600_000
-# An upgrade may change a wait. One that changes in each attempt would never end.
+# An upgrade may change a wait. Changes are limited, because a wait that changes in each attempt would never end.
 CHANGES_MAX = 3
 # The most characters in the record of a wait's start.
 START_CHARS_MAX = 4096

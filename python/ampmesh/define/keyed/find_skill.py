@@ -12,7 +12,7 @@ FORM_TAG = "amp/form:"
 
 
 async def find_skill(connection: Connection, name: str, seconds: float) -> Skill[Any, Any]:
-    """Looks a skill up by name. Its input and output types are `object`, so only the worker checks them."""
+    """Looks a skill up by name. The skill's input and output types are `object`, so only the worker checks them."""
     if not re.fullmatch(r"[A-Za-z][\w-]{0,47}", name, re.ASCII):
         raise misuse("A call with `key` takes a Skill or its name, and no description.", "durable")
 

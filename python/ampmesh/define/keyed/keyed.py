@@ -37,7 +37,7 @@ class KeyOptions:
     on_waiting: Callable[[list[Message]], object] | None = None
     is_submitted: bool = False
     winner: str | None = None
-    """For a part: the only agent, or identity, that may take it."""
+    """For a part: the only agent, or identity, that may take the part."""
     keeps_account: bool = False
     """The call waits for its account, instead of outliving it."""
     holds_caller: bool = False

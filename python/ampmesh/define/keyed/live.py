@@ -58,7 +58,7 @@ class LiveWriter:
 
 
 class LiveReader:
-    """Compares each attempt's items with those that the caller has seen, and passes on only what is new."""
+    """Compares each attempt's items with the items that the caller has seen, and passes on only the new items."""
 
     def __init__(
         self,

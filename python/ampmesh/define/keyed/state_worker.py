@@ -116,7 +116,7 @@ class StateWorker:
         return fields
 
     async def _take(self, attempt: Attempt, failed: str | None) -> list[Any]:
-        """The text of the reply, followed by that of the state if it has changed."""
+        """The text of the reply, followed by the text of the state if the state has changed."""
         connection = self._connection
         claimed = attempt.claimed
         call = await from_text(connection, await attempt.queue._unpack(claimed.get("undoInput", claimed)))

@@ -23,7 +23,7 @@ USUAL_FACTORS = {"flex": 0.5, "priority": 2, "fast": 2}
 
 
 async def find_server(connection: Connection, asked: str, headers: Mapping[str, str]) -> Message:
-    """The server that has answered a call of a shared model. Each has its own prices."""
+    """The server that has answered a call of a shared model. Each server has its own prices."""
     machine = unquote(headers.get("x-ampmesh-machine", ""))
     if "x-ampmesh-server" in headers or not machine:
         return dict(json.loads(unquote(headers.get("x-ampmesh-server", "{}"))))

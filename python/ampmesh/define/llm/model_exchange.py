@@ -38,7 +38,7 @@ class ModelExchange:
     request: Any
     """A request of httpx, whose body has been read."""
     call_headers: dict[str, str]
-    """Only the agent's own node gets them."""
+    """The headers of the call. They are sent only to the agent's own node."""
 
     @functools.cached_property
     def fields(self) -> Message:

@@ -26,7 +26,10 @@ class AdmittedCall:
     """The grant for the node that serves the call."""
     settle: Callable[[Amounts], None]
     fall_short: Callable[[], AmpError | None]
-    """Call it if the grant did not cover the call. Returns that budget's error, unless the grant was all it wanted."""
+    """Call this if the grant did not cover the call.
+
+    Returns that budget's error, unless the grant was all that the call wanted.
+    """
 
 
 class OwnBudget:

@@ -49,7 +49,10 @@ def read_chat_call(call: Message) -> Message:
 
 
 def read_item_call(item: Message) -> Message | None:
-    """In the Responses API, each kind of tool has its own type of item. Those that the caller runs have a `call_id`."""
+    """In the Responses API, each kind of tool has its own type of item.
+
+    The tools that the caller runs have a `call_id`.
+    """
     if not read(item, "call_id", str) or _is_result(item):
         return None
 

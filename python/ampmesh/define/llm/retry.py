@@ -9,7 +9,7 @@ from ...calls.failure_cause import cause_of, is_waited_out
 from ..scope import Scope
 
 TRIES_MAX = 4
-# For all tries together. It applies when calls hang, and so fail slowly.
+# The time limit for all tries together. It applies when calls hang, and so fail slowly.
 TRYING_SECONDS_MAX = 180
 PAUSE_SECONDS_MAX = 8
 

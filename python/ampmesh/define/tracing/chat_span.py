@@ -18,7 +18,7 @@ class ChatRequest:
     model: str
     system: str | None
     messages: Sequence[Message]
-    """Each has a `role` and `parts`."""
+    """Each message has a `role` and `parts`."""
     is_correction: bool = False
     """The previous reply did not have the form that the program had asked for."""
 

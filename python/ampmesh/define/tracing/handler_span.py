@@ -23,7 +23,10 @@ class TracedHandler:
     input: Any = None
     attributes: Attributes = field(default_factory=dict)
     parent: str | None = None
-    """The `traceparent` of its span's parent. By default, that of its scope."""
+    """The `traceparent` of the parent of the handler's span.
+
+    The default is the `traceparent` of the handler's scope.
+    """
     is_skill: bool = False
 
 

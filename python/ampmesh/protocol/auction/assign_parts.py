@@ -8,7 +8,7 @@ from dataclasses import dataclass, replace
 STRANGER_TRUST = 0.5
 # The time of a task while nobody has promised or measured one.
 UNKNOWN_TASK_MS = 1000
-# Puts a bid behind all others, and keeps the order among those that go last.
+# A factor that puts a bid behind all other bids, and keeps the order among the bids that go last.
 LAST_SHARE = 1e-12
 # A bid of 0 still prefers the shorter wait.
 SCORE_MIN = 1e-6
@@ -23,7 +23,7 @@ PEER_SHARE = 0.92
 
 @dataclass(frozen=True)
 class Capacity:
-    """The places of a bidder. Its skills may share them."""
+    """The places in which a bidder runs tasks. The bidder's skills may share these places."""
 
     place_count: int
     free_count: int

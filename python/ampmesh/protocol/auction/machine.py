@@ -102,7 +102,7 @@ Effect = CloseBidding | TakeTicket | LeaveTicket | StartPart | StopPart | Watch 
 
 @dataclass
 class WaitingAttempt:
-    """What the next attempt at some parts has behind it."""
+    """The history of some parts that wait for their next attempt."""
 
     skill: str
     excluded: tuple[str, ...]
@@ -260,7 +260,7 @@ class AuctionMachine:
         return [CloseBidding(bids_by_lot, self.bids.list_missing())]
 
     def _divide(self, groups: Sequence[_Group], bids_by_lot: dict[str, list[Bid]]) -> None:
-        """Gives each favourite its own lane, so that its parts do not wait behind those of a busy bidder."""
+        """Gives each favourite its own lane, so that its parts do not wait behind the parts of a busy bidder."""
         if len(groups) <= FRONT_MAX:
             return
         self._waiting.clear()

@@ -53,7 +53,8 @@ export function readDoc(streams: Streams, reading: Reading): Content {
     throw new Unreadable('is from Word 95 or older; save it as .docx, or name a converter');
   }
   if (main.readUInt16LE(10) & 0x100) throw new Unreadable('is encrypted; save it without a password');
-  const table = streams(main.readUInt16LE(10) & 0x200 ? '1Table' : '0Table') ?? Buffer.alloc(0);
+  const tableName = main.readUInt16LE(10) & 0x200 ? '1Table' : '0Table';
+const table = streams(tableName) ?? Buffer.alloc(0);
   const offsetOf = (entry: number) => main.readUInt32LE(0x9a + 8 * entry);
   const part = (entry: number) =>
     table.subarray(offsetOf(entry), offsetOf(entry) + main.readUInt32LE(0x9e + 8 * entry));

@@ -87,8 +87,12 @@ export function readDrawing(root: Element, source: DrawingSource): Block[] {
     const { type, startAt = '1' } = childOf(paragraph, 'a:pPr', 'a:buAutoNum')?.attributes ?? {};
     const depth = Math.min(8, Number(childOf(paragraph, 'a:pPr')?.attributes.lvl) || 0);
     if (textOf(paragraph).trim() !== '') {
-      const format = `${type?.includes('Uc') ? 'upper' : 'lower'}${type?.startsWith('roman') ? 'Roman' : 'Letter'}`;
-      const template = `${type?.endsWith('ParenBoth') ? '(' : ''}%${depth + 1}${type?.includes('Paren') ? ')' : '.'}`;
+      const letterCase = type?.includes('Uc') ? 'upper' : 'lower';
+const numerals = type?.startsWith('roman') ? 'Roman' : 'Letter';
+const format = `${letterCase}${numerals}`;
+      const opening = type?.endsWith('ParenBoth') ? '(' : '';
+const closing = type?.includes('Paren') ? ')' : '.';
+const template = `${opening}%${depth + 1}${closing}`;
       const level = {
         format: /^(alpha|roman)/.test(type ?? '') ? format : 'decimal',
         template,

@@ -43,7 +43,7 @@ export function readPptx(parts: Package, reading: Reading): Content {
       return withPage(content, at + 1);
     },
   );
-  // Text on a layout or master appears on every slide that uses it. Its pictures are decoration.
+  // Text on a layout or master appears on every slide that uses it. The pictures of a layout or master are decoration.
   const background = [...templates].flatMap((path) =>
     readDrawing(parts.xml(path), {
       parts,

@@ -237,7 +237,7 @@ export function readRtf(bytes: Buffer, reading: Reading): Content {
   };
 }
 
-/** What a formatting word changes. */
+/** The change of state that a formatting word causes. */
 function changeOf(word: string, value: number, isOn: boolean): Partial<State> {
   switch (word) {
     case 'plain':

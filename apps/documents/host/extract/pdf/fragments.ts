@@ -10,11 +10,11 @@ export interface Fragment {
   readonly size: number;
   /** Empty if the fragment uses several fonts. */
   readonly font: string;
-  /** A drawn line divides it from the piece before it. */
+  /** A drawn line divides this piece from the piece before it. */
   readonly isAfterBorder?: boolean | undefined;
-  /** For a piece from right to left: a space is drawn between it and the next piece. */
+  /** For a piece from right to left: a space is drawn between this piece and the next piece. */
   readonly isBeforeSpace?: boolean | undefined;
-  /** For a part: no space was read before it. */
+  /** For a part of a fragment: true if no space was read before the part. */
   readonly isGlued?: boolean | undefined;
   /** The text between its wider spaces, which may turn out to be the borders of narrow columns. */
   readonly parts?: readonly Fragment[] | undefined;
@@ -86,9 +86,11 @@ export function attachSigns(fragments: readonly Fragment[]): Fragment[] {
     }
     const gap = gapBetween(last, next) / next.size;
     const isFirst = joined.length === 1 || !isOnSameLine(joined.at(-2)!, last);
-    const isSign =
-      (currency.test(last.text) && isNumeric(next.text)) ||
-      (/^[%)]+$/.test(next.text) && isNumeric(last.text) && gap < 2);
+    const isLeadingCurrency = (currency.test(last.text) && isNumeric(next.text));
+const isTrailingSign = (/^[%)]+$/.test(next.text) && isNumeric(last.text) && gap < 2);
+const isSign =
+      isLeadingCurrency ||
+      isTrailingSign;
     const isBoxOfNext =
       /^[☐☒]$/.test(last.text) &&
       gap < 2 &&
@@ -183,8 +185,7 @@ function writePieces(pieces: readonly Fragment[], box: Fragment): string {
 
     const gap = at === 0 ? 0 : gapBetween(ordered[at - 1]!, piece) / box.size;
     // Texts that are printed over each other are separate words too.
-    const space =
-      gap > wordGap || gap < -1 || (gap > narrowSpace && isSpaced(ordered[at - 1]!, piece)) ? ' ' : '';
+    const startsWord = gap > wordGap || gap < -1 || (gap > narrowSpace && isSpaced(ordered[at - 1]!, piece)); const space = startsWord ? ' ' : '';
     if (script === runScript) run += space + piece.text;
     else {
       text = text + writeScript(run, runScript) + space;

@@ -1,4 +1,7 @@
-/** Page headers and footers. Each is read once, where it first appears. Of the others, only a changing number stays. */
+/**
+ * Page headers and footers. Each is read once, where it first appears. Of its repetitions, only a changing number
+ * stays.
+ */
 import { type Fragment, isOnSameLine } from './fragments.ts';
 
 export interface PageText {

@@ -66,7 +66,7 @@ function requestLine(request: Request, value: string): void {
   const methodEnd = /^[A-Z]+ /.test(value) ? value.indexOf(' ') : 0;
   const targetEnd = value.indexOf(' ', methodEnd + 1);
   method(request, value.slice(0, methodEnd));
-  target(request, methodEnd === 0 ? '' : value.slice(methodEnd + 1, targetEnd < 0 ? undefined : targetEnd));
+  const targetText = value.slice(methodEnd + 1, targetEnd < 0 ? undefined : targetEnd); target(request, methodEnd === 0 ? '' : targetText);
 }
 
 function setFraction(perSecond: number): Setter {
@@ -95,7 +95,7 @@ export const setters = {
   milliseconds: setFraction(1e3),
   microseconds: setFraction(1e6),
   nanoseconds: setFraction(1e9),
-  /** As Go writes it, such as `1m30s`. */
+  /** Reads a duration as Go writes it, such as `1m30s`. */
   durationWithUnit(request, value) {
     if (!/^(?:[\d.]+(?:[nuµm]?s|m|h)){1,3}$/.test(value)) return;
     const parts = [...value.matchAll(/([\d.]+)(\D+)/g)];

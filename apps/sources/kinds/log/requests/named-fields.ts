@@ -99,7 +99,7 @@ function toRequest(values: ReadonlyMap<string, string>): Request | undefined {
   return (request.known & required) === required ? request : undefined;
 }
 
-/** What a name means only in one server's log. */
+/** Adds the fields whose names have a meaning only in one server's log. */
 function addServerFields(request: Request, values: ReadonlyMap<string, string>): void {
   const isCaddy = values.has('request.proto') && values.has('request.uri');
   const isTraefik = values.has('downstreamstatus');

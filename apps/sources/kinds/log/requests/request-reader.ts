@@ -11,7 +11,10 @@ export interface RequestCounts {
   requestCount: number;
   /** Requests in an unknown format. */
   missedCount: number;
-  /** Those of them without a status, in a file that is not named as an access log. They may only quote a request. */
+  /**
+   * The requests without a status, in a file that is not named as an access log. These lines may only quote a
+   * request.
+   */
   quotedCount: number;
   /** Other lines with several parts of a request. An application's message may have those too. */
   similarCount: number;

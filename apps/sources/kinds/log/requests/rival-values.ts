@@ -6,7 +6,7 @@ import { STATUS_CODES } from 'node:http';
 import { bitOf, type Field, fields, type Request } from './fields.ts';
 
 export const ipAddress = String.raw`\d{1,3}(?:\.\d{1,3}){3}|[\da-f:]{0,34}::[\da-f:.]{0,39}|(?:[\da-f]{1,4}:){7}[\da-f]{1,4}`;
-/** With those of nginx and of common proxies. */
+/** The standard HTTP status codes, and the extra codes of nginx and of common proxies. */
 export const knownStatus = `${Object.keys(STATUS_CODES).join('|')}|000|009|419|444|46[0-4]|49[4-9]|52[0-7]`;
 
 /** A name stays with its value. */
