@@ -31,10 +31,10 @@ function betaShare(x: number, a: number, b: number): number {
   if (x > (a + 1) / (a + b + 2)) return 1 - betaShare(1 - x, b, a);
   let fraction = 1;
   for (let m = 50 + Math.ceil(Math.sqrt(a + b)); m >= 1; m--) {
-    const evenNumerator = (m * (b - m) * x);
-const even = evenNumerator / ((a + 2 * m - 1) * (a + 2 * m));
-    const oddNumerator = (-(a + m) * (a + b + m) * x);
-const odd = oddNumerator / ((a + 2 * m) * (a + 2 * m + 1));
+    const evenNumerator = m * (b - m) * x;
+    const even = evenNumerator / ((a + 2 * m - 1) * (a + 2 * m));
+    const oddNumerator = -(a + m) * (a + b + m) * x;
+    const odd = oddNumerator / ((a + 2 * m) * (a + 2 * m + 1));
     fraction = 1 + even / (1 + odd / fraction);
   }
   const factor = Math.exp(a * Math.log(x) + b * Math.log1p(-x) - jStat.betaln(a, b));

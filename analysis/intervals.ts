@@ -95,10 +95,9 @@ export function subtractRows(row: readonly number[], other: readonly number[]): 
 export function wilsonInterval(share: number, count: number): Interval {
   const z = normalQuantile(0.975);
   const middle = (share + (z * z) / (2 * count)) / (1 + (z * z) / count);
-  const shrunkZ = (z / (1 + (z * z) / count));
-const adjustedVariance = (share * (1 - share)) / count + (z * z) / (4 * count * count);
-const half =
-    shrunkZ * Math.sqrt(adjustedVariance);
+  const shrunkZ = z / (1 + (z * z) / count);
+  const adjustedVariance = (share * (1 - share)) / count + (z * z) / (4 * count * count);
+  const half = shrunkZ * Math.sqrt(adjustedVariance);
   return { low: share === 0 ? 0 : middle - half, high: share === 1 ? 1 : middle + half };
 }
 

@@ -175,14 +175,13 @@ function chooseXAxis(
   }
   const spansWideRange = max / min >= logRatioMin;
   const allowsLog = labels === undefined && !isLinear && min > 0 && max > min;
-const isLog =
-    allowsLog && (isLogLog === true || spansWideRange);
+  const isLog = allowsLog && (isLogLog === true || spansWideRange);
   const margin = isLog ? (max / min) ** 0.08 : 0.08 * (max - min || 1);
   const shareAt = (x: number) => (isLog ? Math.log(x / min) / Math.log(max / min) : (x - min) / (max - min));
   const ticks: { at: number; text: string }[] = [];
   for (const at of xs.filter((_, i) => i % Math.ceil(xs.length / 8) === 0)) {
     const tickValue = at === zeroAt ? 0 : Number(at.toPrecision(4));
-const text = labels?.[at] ?? String(tickValue);
+    const text = labels?.[at] ?? String(tickValue);
     const last = ticks.at(-1);
     const gap = last && (shareAt(at) - shareAt(last.at)) * axisShare * width;
     // A tick's number is left out if it would touch the previous number.
@@ -268,10 +267,9 @@ function drawLegend({ lines, isLogLog, fitName }: PlotInit, width: number): { sv
   const { char, row, key, margin } = legendSizes;
   const available = width - 2 * margin;
   const needsNoLegend = lines.length < 2 && (lines[0]?.fit === undefined || fitName !== undefined);
-const names =
-    needsNoLegend
-      ? []
-      : lines.map(({ name }) => wrapText(name, Math.floor((available - key) / char)));
+  const names = needsNoLegend
+    ? []
+    : lines.map(({ name }) => wrapText(name, Math.floor((available - key) / char)));
   const entryHeight = row * Math.max(0, ...names.map(({ length }) => length));
   const longest = Math.max(0, ...names.flat().map(({ length }) => length));
   const columnCount = Math.max(1, Math.floor(available / (longest * char + key)));

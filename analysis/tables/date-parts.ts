@@ -88,7 +88,8 @@ export function timeOf(hour: string, minute: string, second?: string, half?: 'am
   const s = Number(second ?? 0);
   const isBadHalfDayHour = half !== undefined && (h < 1 || h > 12);
   if (h > 24 || min > 59 || s > 60 || isBadHalfDayHour) return Number.NaN;
-  const afternoonHours = half === 'pm' ? 12 : 0; const hours = half === undefined ? h : (h % 12) + afternoonHours;
+  const afternoonHours = half === 'pm' ? 12 : 0;
+  const hours = half === undefined ? h : (h % 12) + afternoonHours;
   return ((hours * 60 + min) * 60 + s) * 1000;
 }
 

@@ -76,7 +76,7 @@ function dayOf([year, month, day]: Day, firstYear: number): number {
   const m = Number(month);
   const d = Number(day);
   const daysInMonth = new Date(Date.UTC(y, m, 0)).getUTCDate();
-if (y < 1000 || m < 1 || m > 12 || d < 1 || d > daysInMonth) return Number.NaN;
+  if (y < 1000 || m < 1 || m > 12 || d < 1 || d > daysInMonth) return Number.NaN;
   return Date.UTC(y, m - 1, d);
 }
 
@@ -162,8 +162,8 @@ function findFirstYear(moments: readonly number[]): number {
     if (year - before > widest.gap) widest = { first: year, gap: year - before };
   });
   const length = 100 - widest.gap;
-  const century = (2000 + widest.first + length > latestYear ? 1900 : 2000);
-return widest.first + century;
+  const century = 2000 + widest.first + length > latestYear ? 1900 : 2000;
+  return widest.first + century;
 }
 
 /** The maximum number of distinct words in a date column. A column with more holds text. */

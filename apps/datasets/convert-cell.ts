@@ -27,7 +27,9 @@ export function convertCell(
   if (types.includes('string')) return String(cell ?? '');
 
   const text = String(cell ?? '').trim();
-  const asNumber = takesNumber ? readPlainNumber(text, usualMark) : undefined; const asBoolean = types.includes('boolean') ? (readBoolean(text) ?? digitTruths.get(text)) : undefined; const converted = asNumber ?? asBoolean;
+  const asNumber = takesNumber ? readPlainNumber(text, usualMark) : undefined;
+  const asBoolean = types.includes('boolean') ? (readBoolean(text) ?? digitTruths.get(text)) : undefined;
+  const converted = asNumber ?? asBoolean;
   if (converted !== undefined) return converted;
 
   try {
@@ -44,7 +46,7 @@ function readPlainNumber(text: string, usualMark: DecimalMark): number | Unreada
 
   const readings = new Set([valueIn(parts, 'point'), valueIn(parts, 'comma')].filter(Number.isFinite));
   const usualSeparator = usualMark === 'point' ? '.' : ',';
-if (readings.size > 1 && !text.includes(usualSeparator)) {
+  if (readings.size > 1 && !text.includes(usualSeparator)) {
     return new UnreadableCell(
       `has "${text}", which can be ${[...readings].join(' or ')}. Write it without groups`,
     );

@@ -90,7 +90,8 @@ function choosePicker(dataset: Dataset, fields: Fields, skill: Skill, column: st
     return (row, place) => {
       const value = checkValue(fields.read(row, name), place, name);
       if (value === undefined && columns === undefined) refuse(`${place} has no field "${name}".`);
-      if (schema !== undefined) return convertCell(value, ['object']); return toText(columns === undefined ? value : (value ?? ''));
+      if (schema !== undefined) return convertCell(value, ['object']);
+      return toText(columns === undefined ? value : (value ?? ''));
     };
   }
   if (columns !== undefined) return pickCells(dataset, fields, schema!);

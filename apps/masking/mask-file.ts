@@ -111,8 +111,8 @@ function* splitRows(text: string, delimiter: string, offset: number): Generator<
 
   for (const { 1: indent = '', 2: quoted, 3: bare = '', 4: ending, index } of text.matchAll(field)) {
     const value = quoted ?? bare.trimEnd();
-    const quoteLength = (quoted === undefined ? 0 : 1);
-const start = offset + index + indent.length + quoteLength;
+    const quoteLength = quoted === undefined ? 0 : 1;
+    const start = offset + index + indent.length + quoteLength;
     row.push({ start, end: start + value.length, value });
     if (ending === delimiter) continue;
     yield row;

@@ -40,7 +40,7 @@ export async function maskRows<Cell>(
       const alone = await maskCredentials(cells[at]!, names);
       // A line of a private key is recognised only by the rows around it.
       const isMissedAlone = alone === cells[at] && alone !== '';
-replace(at, position, isMissedAlone ? credentialMask : alone);
+      replace(at, position, isMissedAlone ? credentialMask : alone);
       while (next < found.length && found[next]!.end <= cellEnd + 1) next += 1;
     }
   }

@@ -46,7 +46,9 @@ export async function releaseFiles(
   for (const given of paths.filter((path) => !named.has(path))) {
     try {
       const path = realpathSync(given);
-      let verdict = checkFolder(dirname(path)) ?? exit.check(path, false); verdict ??= await checkContent(path, init); verdict ??= await init.checkPacked?.(path);
+      let verdict = checkFolder(dirname(path)) ?? exit.check(path, false);
+      verdict ??= await checkContent(path, init);
+      verdict ??= await init.checkPacked?.(path);
       if (verdict === undefined) passed.push({ given, path, bytes: statSync(path).size });
       else verdicts.set(given, verdict);
     } catch (error) {

@@ -187,7 +187,12 @@ export function openRunFinder(agent: Agent, init: QueueInit & RunFinderInit) {
   async function read(id: string, kinds: readonly RunKind[]): Promise<RunShown | undefined> {
     if (!/^[\w.:-]{1,128}$/.test(id)) return undefined;
     const wants = (kind: RunKind) => kinds.includes(kind) || undefined;
-    const wantsFlowTask = wants('batch') ?? wants('workflow'); let run = wantsFlowTask && (await readFlowTask(id, kinds)); run ??= wants('job') && (await readJob(id)); run ??= wants('call') && (await readCall(id)); run ??= wants('schedule') && (await readSchedule(id)); return run;
+    const wantsFlowTask = wants('batch') ?? wants('workflow');
+    let run = wantsFlowTask && (await readFlowTask(id, kinds));
+    run ??= wants('job') && (await readJob(id));
+    run ??= wants('call') && (await readCall(id));
+    run ??= wants('schedule') && (await readSchedule(id));
+    return run;
   }
 
   async function show(said: string, kinds: readonly RunKind[] = runKinds): Promise<RunShown> {

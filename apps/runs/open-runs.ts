@@ -235,12 +235,9 @@ export function openRuns(agent: Agent, init: RunsInit = {}): Runs {
     results,
     async running(said) {
       const { id, batch } = (await finder.show(said, ['batch'])) as RunShown & { kind: 'batch' };
-      const listTasks = (batch.shards ? listRunningInShards : listRunning);
-const batchTask = await agent.queue(flowsQueue, init).show(id);
-return listTasks(
-        link,
-        batchTask,
-      );
+      const listTasks = batch.shards ? listRunningInShards : listRunning;
+      const batchTask = await agent.queue(flowsQueue, init).show(id);
+      return listTasks(link, batchTask);
     },
     async readReply(said) {
       const run = await finder.show(said, ['call']);

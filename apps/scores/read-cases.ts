@@ -55,7 +55,10 @@ async function readTable(
 
   for await (const { place, read } of readRecords(path, onNote)) {
     isVoted = read('voted') !== undefined;
-    const cell = (name: string) => { const field = read(name) ?? ''; return isVoted ? readCsvField(field).trim() : field.trim(); };
+    const cell = (name: string) => {
+      const field = read(name) ?? '';
+      return isVoted ? readCsvField(field).trim() : field.trim();
+    };
     const label = cell('label') || cell('answer');
     const text = cell('text');
     const ask = joinParagraphs(init.question ?? (text && cell('question')), text || cell('question'));

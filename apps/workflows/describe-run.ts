@@ -30,8 +30,8 @@ export function describeFlowState({ end, questions, standing, task, entries }: F
   const left = standing?.gaps.filter((gap) => gap.left !== undefined).length ?? 0;
   if (standing === undefined || standing.current !== undefined) return describeTaskState(task);
   const untilSuffix = standing.nextAt ? ` until ${showMoment(standing.nextAt)}` : '';
-const leftSuffix = left > 0 ? `; left to a person: ${left}` : '';
-return `rests${untilSuffix}${leftSuffix}`;
+  const leftSuffix = left > 0 ? `; left to a person: ${left}` : '';
+  return `rests${untilSuffix}${leftSuffix}`;
 }
 
 /** The workflow's name and the input values that distinguish this run. */

@@ -56,8 +56,8 @@ export async function startOwnNode(
 export async function startLastingNode(): Promise<string> {
   const home = dirname(folderOfAgents());
   const { AMPMESH_CONFIG: config, AMPMESH_DATA: data } = process.env;
-  const defaultFlags = ((config ?? data) === undefined ? ['--data', join(home, 'node')] : []);
-const flags = findMeshFlags() ?? defaultFlags;
+  const defaultFlags = (config ?? data) === undefined ? ['--data', join(home, 'node')] : [];
+  const flags = findMeshFlags() ?? defaultFlags;
   if (listLocalNodes().length > 0) return "This machine's node has started.";
   const { node, isOwn } = await startLocalNode(flags, { logFile: join(home, 'node.log'), isLasting: true });
   if (isOwn) writeFileSync(lastingFile(), markOf(node));

@@ -84,8 +84,8 @@ async function keepFetched(agent: Agent, jobs: Jobs, result: RecalledResult): Pr
   if (text === undefined) return undefined;
   const { asked, ...begun }: Begun = JSON.parse(text);
   own.answers.save(bucket, result.id, null);
-  const savedKey = (await jobs.askerKey(result.id));
-const key = savedKey ?? (await createAgentKey());
+  const savedKey = await jobs.askerKey(result.id);
+  const key = savedKey ?? (await createAgentKey());
   await noteAsked(agent, key, { ...asked, onProblem }, result);
   if (result.remembered !== undefined) return undefined;
   return keepAnswer(agent, { ...asked, ...own }, { ...begun, result });

@@ -17,7 +17,8 @@ export function chooseWording(
   const store = openAnswerFiles();
   const key = hash('sha256', question);
   const kept = store.load(bucket, key);
-  let other: string | undefined = sameAs?.trim(); if (fresh !== true && kept !== undefined) other ??= JSON.parse(kept);
+  let other: string | undefined = sameAs?.trim();
+  if (fresh !== true && kept !== undefined) other ??= JSON.parse(kept);
   if (other === undefined) {
     if (kept !== undefined) store.save(bucket, key, null);
     return undefined;

@@ -58,5 +58,9 @@ export function listBudgetWarnings({ cost, tokens, calls }: Spending): readonly 
 }
 
 export function describeAmounts({ calls, tokens, cost }: Spending): string {
-  const amounts: string[] = []; if (calls !== undefined) amounts.push(calls === 1 ? '1 call' : `${calls} calls`); if (tokens !== undefined) amounts.push(`${tokens.toLocaleString('en')} tokens`); if (cost !== undefined) amounts.push(`cost ${Number(cost.toFixed(6))}`); return amounts.join(', ');
+  const amounts: string[] = [];
+  if (calls !== undefined) amounts.push(calls === 1 ? '1 call' : `${calls} calls`);
+  if (tokens !== undefined) amounts.push(`${tokens.toLocaleString('en')} tokens`);
+  if (cost !== undefined) amounts.push(`cost ${Number(cost.toFixed(6))}`);
+  return amounts.join(', ');
 }

@@ -64,11 +64,8 @@ export function explainSentence(words: string, out: string, isJson: boolean): vo
   const claims = sources.map(({ claim }, at) => (positions[at]! < 0 ? claim : undefined));
   for (const [at, { number, by, place, text }] of sources.entries()) {
     const placeSuffix = place === undefined ? '' : `: ${place}`;
-const claimSuffix = claims[at] === undefined ? '' : `, claim ${claims[at]}`;
-print(
-      `[${number}] ${by}${placeSuffix}${claimSuffix}`,
-      block(text, '  │ '),
-    );
+    const claimSuffix = claims[at] === undefined ? '' : `, claim ${claims[at]}`;
+    print(`[${number}] ${by}${placeSuffix}${claimSuffix}`, block(text, '  │ '));
   }
   const related = listRelated(facts, positions);
   if (related.size > 0) {

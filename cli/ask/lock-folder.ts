@@ -28,9 +28,8 @@ export async function withFolderLock<T>(folder: string, write: () => Promise<T>)
 async function isStale(lock: string): Promise<boolean> {
   try {
     const holder = await readFile(lock, 'utf8');
-    const hasHolderDied = (Number(holder) > 0 && !isAlive(Number(holder)));
-const isLeft =
-      hasHolderDied || Date.now() - (await stat(lock)).mtimeMs > staleMs;
+    const hasHolderDied = Number(holder) > 0 && !isAlive(Number(holder));
+    const isLeft = hasHolderDied || Date.now() - (await stat(lock)).mtimeMs > staleMs;
     // The holder may have finished and ended meanwhile, and another process may hold the lock now.
     return isLeft && (await readFile(lock, 'utf8')) === holder;
   } catch (error) {

@@ -64,7 +64,7 @@ export async function runChat(
         const step = `${withdrawn ? 'The draft is being replaced. ' : ''}${steps.at(-1) ?? 'Asking the mesh'}…`;
         const [question] = (process.stdin.isTTY && questions) || [];
         const isWorking = state === 'running' && question === undefined;
-live(isWorking ? draft || step : '');
+        live(isWorking ? draft || step : '');
         if (question !== undefined && question.id !== open?.id) note(describeQuestion(question));
         open = question;
       }

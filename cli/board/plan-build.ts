@@ -124,7 +124,8 @@ export async function planBuild(
   const described = describePlan(plan, shown, { spent, sandbox: builder.sandbox });
   if (flags.dryRun === true) print(...(flags.json === true ? [json(plan)] : described));
   else note(...described);
-  const shouldStart = flags.dryRun !== true && (flags.yes === true || (await confirm('Start the build?'))); if (shouldStart) {
+  const shouldStart = flags.dryRun !== true && (flags.yes === true || (await confirm('Start the build?')));
+  if (shouldStart) {
     return startBuild(agent, { name: `${boardName}-${id}`, repository, terms, plan, spent });
   }
   const path = join(await findGitFolder(repository), 'ampmesh-plan.yaml');

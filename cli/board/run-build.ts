@@ -37,14 +37,13 @@ export async function runBuild(
   const { signal } = terminal;
   const workerCount = readCount('--workers', flags.workers ?? '3', 64);
   const saved = flags.join === true ? undefined : await readSavedSearch();
-  const resumedSearch = (goal === undefined ? saved : undefined);
-const isSearch =
-    (flags.minimize ?? flags.maximize ?? flags.join ?? resumedSearch) !==
-    undefined;
+  const resumedSearch = goal === undefined ? saved : undefined;
+  const isSearch = (flags.minimize ?? flags.maximize ?? flags.join ?? resumedSearch) !== undefined;
   checkSearchFlags(goal, flags, isSearch);
   if (isSearch) return (await import('../swarm/run-search.ts')).runSearch(goal, flags, saved, terminal);
-  const isGoalRefused = goal !== undefined && (goal.trim() === '' || goal.length > goalCharsMax || flags.cancel === true);
-if (isGoalRefused) {
+  const isGoalRefused =
+    goal !== undefined && (goal.trim() === '' || goal.length > goalCharsMax || flags.cancel === true);
+  if (isGoalRefused) {
     throw new AmpError('AMP-1502', `Give either a goal of 1 to ${goalCharsMax} characters, or --cancel.`);
   }
   const file = readBuilderFile(flags.agent, note);

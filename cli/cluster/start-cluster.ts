@@ -104,7 +104,7 @@ export async function startCluster(hosts: readonly string[], flags: UpFlags): Pr
 /** A host that only shares sources or models is spared the deployer's process. */
 function takesDeployments({ profile, serve, agents, allowDeploy, serveOnly }: ClusterPlan): boolean {
   const sharesNothing = (profile ?? serve) === undefined;
-return !serveOnly && (sharesNothing || agents !== undefined || allowDeploy === true);
+  return !serveOnly && (sharesNothing || agents !== undefined || allowDeploy === true);
 }
 
 /** Asks what the flags leave open. */

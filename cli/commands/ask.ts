@@ -363,8 +363,8 @@ async function readIntent(
   attach: readonly string[],
 ): Promise<{ readonly intent: string; readonly attach: readonly string[] }> {
   const taken = said === undefined ? attach.findLast((path) => !existsSync(path)) : undefined;
-  const givenText = (said === '-' ? await readText(process.stdin) : (said ?? taken ?? ''));
-const intent = givenText.trim();
+  const givenText = said === '-' ? await readText(process.stdin) : (said ?? taken ?? '');
+  const intent = givenText.trim();
   if (intent === '') {
     throw new AmpError(
       'AMP-1502',

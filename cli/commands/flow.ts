@@ -291,9 +291,5 @@ async function answer({ flows, shown, word, flags }: AboutRun, verdict: 'approve
     );
   }
   const verdictWord = verdict === 'approve' ? 'approved' : 'denied';
-print(
-    flags.json === true
-      ? json({ ...asked, verdict })
-      : `${verdictWord}: ${question}`,
-  );
+  print(flags.json === true ? json({ ...asked, verdict }) : `${verdictWord}: ${question}`);
 }

@@ -86,8 +86,9 @@ cases.yaml is a list; a good answer contains the words in "expect" and none of t
       splitLabels,
     )
     .action(async (first: string | undefined, second: string | undefined, flags: TrialFlags) => {
-      const isBadPair = first !== undefined && (second === undefined || second === first || flags.agent !== undefined);
-if (isBadPair) {
+      const isBadPair =
+        first !== undefined && (second === undefined || second === first || flags.agent !== undefined);
+      if (isBadPair) {
         throw new AmpError(
           'AMP-1502',
           'Name two agents to compare, or none. For any other number, use --agent.',

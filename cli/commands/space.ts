@@ -66,8 +66,8 @@ async function list(flags: OperatorFlags): Promise<void> {
 function headOf({ id, members, closed, quarantine, goal = '' }: ShownSpace): string {
   const count = members.filter(({ role }) => role !== 'removed').length;
   const closedMark = closed ? ', closed' : '';
-const quarantineMark = quarantine ? ', quarantine' : '';
-return `${id}  members: ${count}${closedMark}${quarantineMark}  ${goal}`;
+  const quarantineMark = quarantine ? ', quarantine' : '';
+  return `${id}  members: ${count}${closedMark}${quarantineMark}  ${goal}`;
 }
 
 async function show(id: string, flags: OperatorFlags): Promise<void> {

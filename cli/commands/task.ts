@@ -305,6 +305,6 @@ async function takeTask(session: BoardSession, [id]: readonly string[], flags: T
   }
   const { state, reason } = id === undefined ? {} : await showBoardTask(session.board, id);
   const reasonSuffix = reason ? `: ${reason}` : '';
-note(id === undefined ? 'No task is ready.' : `Task ${id} is ${state}${reasonSuffix}.`);
+  note(id === undefined ? 'No task is ready.' : `Task ${id} is ${state}${reasonSuffix}.`);
   process.exitCode = exitCodes.failure;
 }

@@ -167,8 +167,8 @@ async function readLimits(flags: TokenFlags): Promise<GuestLimits | undefined> {
     const found = [...new Map(lasting.map((agent) => [agent.did, agent])).values()];
     const names = found.map(({ name }) => name);
     const areDistinct = new Set(names).size === names.length;
-    const isUnambiguous = (found.length === 1 || !names.join().includes('/'));
-if (found.length > 0 && areDistinct && isUnambiguous) {
+    const isUnambiguous = found.length === 1 || !names.join().includes('/');
+    if (found.length > 0 && areDistinct && isUnambiguous) {
       return found.map(({ did }) => did);
     }
     const problem =

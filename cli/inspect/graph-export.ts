@@ -95,7 +95,8 @@ function escapeXml(text: string): string {
 /** Whether XML 1.0 allows a code point. It forbids most control characters, U+FFFE, U+FFFF and lone surrogates. */
 function hasPlaceInXml(code: number): boolean {
   const isControl = code < 0x20 && code !== 0x09 && code !== 0x0a && code !== 0x0d;
-  const isSurrogate = code >= 0xd800 && code <= 0xdfff; return !isControl && !isSurrogate && code !== 0xfffe && code !== 0xffff;
+  const isSurrogate = code >= 0xd800 && code <= 0xdfff;
+  return !isControl && !isSurrogate && code !== 0xfffe && code !== 0xffff;
 }
 
 /** @see Beckett, Berners-Lee, Prud'hommeaux, Carothers, "RDF 1.1 Turtle", W3C 2014 */

@@ -134,7 +134,10 @@ function listKeepers(flags: KeeperFlags, migratedTo?: WorkStoreKind): Promise<vo
     if (flags.json === true) {
       return print(json({ keepers: items, leader: explain.leader, external: explain.external }));
     }
-    const describe = (node: string) => { const role = node === explain.leader ? 'leads' : 'answers'; return node === agent.node ? `${role} (this node)` : role; };
+    const describe = (node: string) => {
+      const role = node === explain.leader ? 'leads' : 'answers';
+      return node === agent.node ? `${role} (this node)` : role;
+    };
     print(
       table(
         ['keeper', 'DID', 'state'],

@@ -413,7 +413,9 @@ function report(part: PartStatus, flags: AddFlags): void {
 /** @throws AmpError AMP-1502. While the node is down, the part itself reports unknown names when it starts. */
 async function refuseUnknownNames({ with: audience, readers, force }: AddFlags): Promise<void> {
   const names = [audience, readers].flatMap((list) => list?.match(/[^,\s]+/g) ?? []);
-  if (names.length === 0 || force === true) return; const service = await askService(); if (service?.node.state !== 'running') return;
+  if (names.length === 0 || force === true) return;
+  const service = await askService();
+  if (service?.node.state !== 'running') return;
   const problem = await describeUnknownNames(names).catch((error: unknown) =>
     note(
       `Warning: the names could not be checked, and an unknown one gives nobody access. ${reasonOf(error)}`,

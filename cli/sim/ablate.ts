@@ -40,8 +40,8 @@ export function listVariants(
     ...(share ? ['graph'] : []),
     ...(vote === 'auto' || vote > 1 ? ['votes'] : []),
   ];
-  const removedByDefault = (rules.length > 0 ? [] : usual);
-const removed = without?.split(',').map((name) => name.trim()) ?? removedByDefault;
+  const removedByDefault = rules.length > 0 ? [] : usual;
+  const removed = without?.split(',').map((name) => name.trim()) ?? removedByDefault;
   const unknown = removed.find((name) => !Object.hasOwn(mechanisms, name));
   if (unknown !== undefined) {
     throw new AmpError(

@@ -98,11 +98,8 @@ const shareOf = ({ before, after }: Comparison) =>
 
 function describeComparison({ before, after, runs, noise }: Comparison): string {
   const plusSign = after > before ? '+' : '';
-const changePercent = ((100 * (after - before)) / Math.abs(before));
-const change =
-    before === 0
-      ? ''
-      : ` (${plusSign}${changePercent.toPrecision(3)} %)`;
+  const changePercent = (100 * (after - before)) / Math.abs(before);
+  const change = before === 0 ? '' : ` (${plusSign}${changePercent.toPrecision(3)} %)`;
   const error =
     runs === 1
       ? ''
@@ -199,10 +196,8 @@ export function showProgress(
     const isFast = fresh.length > attemptLinesMax;
     for (const { worker, isMerge, idea, failure, claimed } of isFast ? [] : fresh) {
       const verb = isMerge ? 'merged' : 'tried';
-const outcome = failure === undefined ? showScore(claimed) : `failed: ${oneLine(failure, 300)}`;
-write(
-        `${oneLine(worker, 64)} ${verb}: ${oneLine(idea, 100)} → ${outcome}`,
-      );
+      const outcome = failure === undefined ? showScore(claimed) : `failed: ${oneLine(failure, 300)}`;
+      write(`${oneLine(worker, 64)} ${verb}: ${oneLine(idea, 100)} → ${outcome}`);
     }
     for (const attempt of view.attempts.filter(
       (candidate) => (isRejected(candidate) || candidate.status === 'no-gain') && !refused.has(candidate),

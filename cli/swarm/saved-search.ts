@@ -18,7 +18,8 @@ export interface SavedSearch {
 }
 
 async function findFile(): Promise<string | undefined> {
-  const repository = await findRepository('.'); return repository && join(await findGitFolder('.'), 'ampmesh-search.json');
+  const repository = await findRepository('.');
+  return repository && join(await findGitFolder('.'), 'ampmesh-search.json');
 }
 
 export async function readSavedSearch(): Promise<SavedSearch | undefined> {

@@ -181,11 +181,9 @@ export async function planFlowFile(
       past: flags.fresh ? [] : listPastRuns(),
     });
     writeFileSync(save, plan.text, { flag: 'wx' });
-    const writePlan = (flags.run ? note : print);
-const planText = flags.json === true ? json({ ...plan, file: save }) : block(plan.text.trimEnd());
-writePlan(
-      planText,
-    );
+    const writePlan = flags.run ? note : print;
+    const planText = flags.json === true ? json({ ...plan, file: save }) : block(plan.text.trimEnd());
+    writePlan(planText);
     note(`Planned by ${plan.source}; checked, and saved as ${save}.`);
   });
   if (flags.run === true) {

@@ -86,11 +86,7 @@ export async function followFlow(flows: Flows, id: string, owner: string | undef
       }
       files = now;
       const isResting = shown.questions.length > 0 || (shown.standing && !shown.standing.current);
-await sleep(
-        isResting
-          ? lookMs.resting
-          : lookMs.working,
-      );
+      await sleep(isResting ? lookMs.resting : lookMs.working);
     } catch (error) {
       if (!isErrorNamed(error, 'no-majority', 'timed-out')) throw error;
       note(`${error.what} Still waiting.`);

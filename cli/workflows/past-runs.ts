@@ -53,5 +53,7 @@ export function listPastRuns(): readonly PastRun[] {
 
 function findPattern(steps: readonly FlowStep[]): string {
   const own = steps.find(({ kind }) => ['supervise', 'chat', 'handoff', 'team'].includes(kind))?.kind;
-  if (own !== undefined) return own; const hasFanOut = steps.some((step) => step.kind === 'ask' && (step.each ?? step.merge)); return hasFanOut ? 'concurrent' : 'sequence';
+  if (own !== undefined) return own;
+  const hasFanOut = steps.some((step) => step.kind === 'ask' && (step.each ?? step.merge));
+  return hasFanOut ? 'concurrent' : 'sequence';
 }

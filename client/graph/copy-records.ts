@@ -110,7 +110,12 @@ export function createCopyRows(): CopyStore {
   const buckets = new Map<string, Map<string, string | Uint8Array>>();
   return {
     scan(bucket, fromKey, toKey, limit) {
-      const isInRange = (key: string) => key >= fromKey && (toKey === '' || key < toKey); return [...(buckets.get(bucket) ?? [])].filter(([key]) => isInRange(key)).sort(([a], [b]) => (a < b ? -1 : 1)).slice(0, limit).map(([key, value]) => ({ key, value }));
+      const isInRange = (key: string) => key >= fromKey && (toKey === '' || key < toKey);
+      return [...(buckets.get(bucket) ?? [])]
+        .filter(([key]) => isInRange(key))
+        .sort(([a], [b]) => (a < b ? -1 : 1))
+        .slice(0, limit)
+        .map(([key, value]) => ({ key, value }));
     },
     commit(writes) {
       for (const { bucket, key, value } of writes) {

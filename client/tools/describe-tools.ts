@@ -35,8 +35,8 @@ export function describeFoundTools(tools: readonly FoundTool[]): string {
   const described = tools.map((tool) => {
     const { id, description, inputSchema, isReadOnly, needsApproval, alsoAt } = tool;
     const readOnlyMark = isReadOnly ? ' (read-only)' : '';
-const approvalMark = needsApproval ? ' (waits for a person’s approval)' : '';
-const marks = `${readOnlyMark}${approvalMark}`;
+    const approvalMark = needsApproval ? ' (waits for a person’s approval)' : '';
+    const marks = `${readOnlyMark}${approvalMark}`;
     const outputs = listOutputs(tool);
     return [
       `${id}${marks}: ${oneLine(description, 2_000)}`,

@@ -73,7 +73,8 @@ export function offerAsCoder(agent: Agent, min: number, coder: CoderState): () =
     const fitsEarlier = () =>
       typeof context?.earlier === 'string' &&
       isForAgent(agent, { ...asked, query: context.earlier }, min, false);
-    const isFitting = (await isForAgent(agent, asked, min, false)) || (await fitsEarlier()); if (!isFitting) return;
+    const isFitting = (await isForAgent(agent, asked, min, false)) || (await fitsEarlier());
+    if (!isFitting) return;
     const trouble = await coder.findObstacle(readBaseCommit(asked));
     if (trouble !== undefined) {
       return agent.send({ ...jobMessage(id, { judging: { forMs: 0, trouble } }), to, thread });
@@ -143,7 +144,13 @@ async function isForAgent(
 ): Promise<boolean> {
   // A requester's guess does not override a raised threshold, and does not select a poorly fitting worker with side effects.
   const chosen = asked.to === agent.did ? asked.ext?.chosen : undefined;
-  const hasFittingSkill = async () => { const query = asked.query.slice(0, 500).toWellFormed(); const skills = await findOwnSkills(agent, [query], min).catch(() => []); return skills.length > 0; }; const isGuessed = chosen === 'by-guess' && min <= fitMin; const isChosen = chosen === 'by-name' || (isGuessed && (isPure || (await hasFittingSkill())));
+  const hasFittingSkill = async () => {
+    const query = asked.query.slice(0, 500).toWellFormed();
+    const skills = await findOwnSkills(agent, [query], min).catch(() => []);
+    return skills.length > 0;
+  };
+  const isGuessed = chosen === 'by-guess' && min <= fitMin;
+  const isChosen = chosen === 'by-name' || (isGuessed && (isPure || (await hasFittingSkill())));
   // If the search fails, fall back to the similarity with which the node delivered the broadcast.
   return (
     min <= 0 || isChosen || isMeant(agent, asked, min).catch(() => (asked.delivery?.similarity ?? 0) >= min)

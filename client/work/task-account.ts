@@ -94,7 +94,8 @@ export class TaskAccount {
     if (this.#thought !== undefined) await this.#report('end');
     if (account === undefined) return this.#stated;
 
-    const closeReason = isCancelled ? 'left' : 'closed'; const { calls, unknown } = (await account.close(closeReason)) ?? noUsage;
+    const closeReason = isCancelled ? 'left' : 'closed';
+    const { calls, unknown } = (await account.close(closeReason)) ?? noUsage;
     return { ...this.#spent, ...(unknown.length === 0 && { calls }) };
   }
 

@@ -65,5 +65,7 @@ export function readMemoryBody(body: JsonObject): Checked<MemoryBody> {
 /** A fast equivalent of the summary schema. If it returns false, the schema runs and produces the error message. */
 function isSummary(body: JsonObject): boolean {
   const { kind, space, summary } = body;
-  const isSpaceId = typeof space === 'string' && (space === 'commons' || messageIdPattern.test(space)); const hasSummary = typeof summary === 'object' && summary !== null && !Array.isArray(summary); return kind === 'summary' && isSpaceId && hasSummary && Object.keys(body).length === 3;
+  const isSpaceId = typeof space === 'string' && (space === 'commons' || messageIdPattern.test(space));
+  const hasSummary = typeof summary === 'object' && summary !== null && !Array.isArray(summary);
+  return kind === 'summary' && isSpaceId && hasSummary && Object.keys(body).length === 3;
 }

@@ -31,9 +31,9 @@ export class ByteWriter {
   varInt(value: number): void {
     const isNegative = value < 0;
     let rest = Math.abs(value);
-    const continuationBit = (rest > 0x3f ? 0x80 : 0);
-const signBit = (isNegative ? 0x40 : 0);
-this.uint8(continuationBit | signBit | (rest % 64));
+    const continuationBit = rest > 0x3f ? 0x80 : 0;
+    const signBit = isNegative ? 0x40 : 0;
+    this.uint8(continuationBit | signBit | (rest % 64));
     rest = Math.floor(rest / 64);
     while (rest > 0) {
       this.uint8((rest > 0x7f ? 0x80 : 0) | (rest % 128));

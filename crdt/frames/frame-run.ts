@@ -36,9 +36,9 @@ export function encodeRun(frames: readonly Frame[], prefix?: Uint8Array): Uint8A
   const writer = new ByteWriter(capacity);
   if (prefix !== undefined) writer.raw(prefix);
   writer.uint8(runFormat);
-  const keyBit = (first.key === undefined ? 0 : hasKeyFlag);
-const prevBit = (first.prev === '' ? 0 : hasPrevFlag);
-writer.uint8(keyBit | prevBit);
+  const keyBit = first.key === undefined ? 0 : hasKeyFlag;
+  const prevBit = first.prev === '' ? 0 : hasPrevFlag;
+  writer.uint8(keyBit | prevBit);
   if (first.key !== undefined) writer.text(first.key);
   if (first.prev !== '') writer.raw(readHex(first.prev));
   writer.varUint(first.seq);

@@ -51,18 +51,11 @@ function readHeads(fields: Fields, summary: ReplicaSummary): Checked<ReplicaSumm
 function isHead(value: unknown): value is Head {
   if (typeof value !== 'object' || value === null) return false;
   const head = value as Partial<Head>;
-  const isEmptyHead = (head.hash === '' && head.seq === -1);
-const isHash =
-    typeof head.hash === 'string' &&
-    (/^[0-9a-f]{64}$/.test(head.hash) || isEmptyHead);
-  const hasValidSeq = (head.seq === -1 || isCount(head.seq, seqMax));
-const hasValidFrozenFlag = (head.isFrozen === undefined || head.isFrozen === true);
-return (
-    isPlace(head) &&
-    hasValidSeq &&
-    isHash &&
-    hasValidFrozenFlag
-  );
+  const isEmptyHead = head.hash === '' && head.seq === -1;
+  const isHash = typeof head.hash === 'string' && (/^[0-9a-f]{64}$/.test(head.hash) || isEmptyHead);
+  const hasValidSeq = head.seq === -1 || isCount(head.seq, seqMax);
+  const hasValidFrozenFlag = head.isFrozen === undefined || head.isFrozen === true;
+  return isPlace(head) && hasValidSeq && isHash && hasValidFrozenFlag;
 }
 
 export function readRanges(value: unknown): Checked<readonly RangeRequest[]> {

@@ -34,10 +34,10 @@ const examplesShare = 0.55;
 export function addLayer(before: ArrayLike<number>, added: ArrayLike<number>, share: number): Float32Array {
   const first = squaresOf(before);
   const second = squaresOf(added);
-  const firstShare = (second === 0 ? 1 : 1 - share);
-const firstScale = first === 0 ? 0 : Math.sqrt(firstShare / first);
-  const secondShare = (first === 0 ? 1 : share);
-const secondScale = second === 0 ? 0 : Math.sqrt(secondShare / second);
+  const firstShare = second === 0 ? 1 : 1 - share;
+  const firstScale = first === 0 ? 0 : Math.sqrt(firstShare / first);
+  const secondShare = first === 0 ? 1 : share;
+  const secondScale = second === 0 ? 0 : Math.sqrt(secondShare / second);
   const vector = new Float32Array(before.length + added.length);
   for (let at = 0; at < before.length; at++) vector[at] = before[at]! * firstScale;
   for (let at = 0; at < added.length; at++) vector[before.length + at] = added[at]! * secondScale;

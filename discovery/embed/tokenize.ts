@@ -19,8 +19,8 @@ export function tokenize(text: string): Token[] {
   let start = -1;
   for (let i = 0; i <= folded.length; i++) {
     const kind = i < folded.length ? kindOf(folded.charCodeAt(i)) : 0;
-    const continuesWord = (start >= 0 && (kind === signKind || kind === quoteKind));
-const joinsWord = kind === wordKind || continuesWord;
+    const continuesWord = start >= 0 && (kind === signKind || kind === quoteKind);
+    const joinsWord = kind === wordKind || continuesWord;
     if (joinsWord) {
       if (start < 0) start = i;
       continue;
@@ -53,9 +53,8 @@ function kindOf(code: number): number {
 const asciiKinds = Uint8Array.from({ length: 128 }, (_, code) => {
   const char = String.fromCharCode(code);
   const isLetter = (char >= 'a' && char <= 'z') || (char >= 'A' && char <= 'Z');
-const isDigit = (char >= '0' && char <= '9');
-const isAsciiAlphanumeric =
-    isLetter || isDigit;
+  const isDigit = char >= '0' && char <= '9';
+  const isAsciiAlphanumeric = isLetter || isDigit;
   if (isAsciiAlphanumeric) return wordKind;
   if (char === '+' || char === '#') return signKind;
   if (char === "'") return quoteKind;
@@ -119,7 +118,10 @@ function trimSigns(word: string): string {
 }
 
 function isUnspacedScript(code: number): boolean {
-  const isJapaneseOrChinese = code >= 0x3040 && code <= 0x9fff; const isKorean = code >= 0xac00 && code <= 0xd7af; const isThai = code >= 0x0e00 && code <= 0x0e7f; return isJapaneseOrChinese || isKorean || isThai;
+  const isJapaneseOrChinese = code >= 0x3040 && code <= 0x9fff;
+  const isKorean = code >= 0xac00 && code <= 0xd7af;
+  const isThai = code >= 0x0e00 && code <= 0x0e7f;
+  return isJapaneseOrChinese || isKorean || isThai;
 }
 
 function pushPairs(tokens: Token[], run: string): void {

@@ -132,7 +132,9 @@ function addPair(tables: Maps, spoken: readonly string[], concept: number, weigh
 }
 
 function pairKey(first: number, other: number): string {
-  const lowerId = Math.min(first, other); const higherId = Math.max(first, other); return String(lowerId * 65_536 + higherId);
+  const lowerId = Math.min(first, other);
+  const higherId = Math.max(first, other);
+  return String(lowerId * 65_536 + higherId);
 }
 
 function point(table: Map<string, number[]>, key: string, concept: number, weight: number): void {

@@ -55,8 +55,8 @@ export function sumWords(text: string, table: WordTable): Float32Array {
   for (const [word, count] of counts) {
     const vector = table(word) ?? drawWord(word, table);
     if (vector === undefined) continue;
-    const dampedCount = (count > 1 ? Math.sqrt(count) : count);
-const weight = dampedCount * Math.sqrt(weightOf(word));
+    const dampedCount = count > 1 ? Math.sqrt(count) : count;
+    const weight = dampedCount * Math.sqrt(weightOf(word));
     for (let at = 0; at < wordDimensions; at++) sum[at]! += weight * vector[at]!;
   }
   return sum;

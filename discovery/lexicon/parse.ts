@@ -75,7 +75,7 @@ export function parseLexicon(source: string): readonly LexiconEntry[] {
     if (colon < 0) throw new Error(`lexicon line ${line}: "${text}" has no colon`);
     const mark = text[0]!;
     const nameStart = mark === '#' || mark === '+' ? 1 : 0;
-const [names = '', general = ''] = text.slice(nameStart, colon).split('<');
+    const [names = '', general = ''] = text.slice(nameStart, colon).split('<');
     const { text: name, weight } = parseWeighted(names, line);
     if (mark === '#') domain = name;
     const above = general.split(' ').filter((parent) => parent !== '');

@@ -42,9 +42,9 @@ export function measureCoverage(passage: Stemmed, terms: readonly WeightedTerm[]
     const isApart = namePairs.length > 0 && !namePairs.some((pair) => hasTerm(passage, { stem: pair }));
     const isStrong =
       headings.includes(stem) || name.includes(stem) || text.indexOf(stem) !== text.lastIndexOf(stem);
-    const nameFactor = (isApart ? apartWeight : 1);
-const mentionFactor = (isStrong ? 1 : once);
-covered += weight * nameFactor * mentionFactor;
+    const nameFactor = isApart ? apartWeight : 1;
+    const mentionFactor = isStrong ? 1 : once;
+    covered += weight * nameFactor * mentionFactor;
   }
   return total === 0 ? 0 : covered / total;
 }

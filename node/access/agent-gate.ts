@@ -95,10 +95,8 @@ export function gateAgent(
       ? { ...part, admitsTeam: true, owner: peer.tokens.identities.ofAccess(link?.access) }
       : undefined;
     const resource = source ?? part;
-    const knownRequester = (source ? findJobRequester(peer, agent, source, message) : findBatchOwner(message));
-const who =
-      knownRequester ??
-      (await senders.identify(requester));
+    const knownRequester = source ? findJobRequester(peer, agent, source, message) : findBatchOwner(message);
+    const who = knownRequester ?? (await senders.identify(requester));
     const work = `${requester} ${team ?? message.id}`;
     const vote = findSeparateVote(message);
     const isPaid = charged.has(work) && (vote === undefined || (charged.get(work) ?? vote) === vote);

@@ -68,7 +68,8 @@ export function isProven(
 /** The inviting node's side. */
 export function answerInvitations(answer: (request: InvitationRequest) => Promise<InvitationReply>) {
   return asEncrypter('secureInbound', async (stream, signal) => {
-    const invitationRequest = requestSchema.parse(await readJson(stream, signal)); writeJson(stream, await answer(invitationRequest));
+    const invitationRequest = requestSchema.parse(await readJson(stream, signal));
+    writeJson(stream, await answer(invitationRequest));
     // Keep the stream open until the other side hangs up, which it does once it has the reply.
     await readJson(stream, signal);
   });

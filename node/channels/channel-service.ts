@@ -193,8 +193,8 @@ export function createChannelService(components: ChannelServiceComponents): Chan
     const { opener, acceptor } = channel.guards;
     const said = readChannelMessage(envelope);
     const senderGuard = isOpener ? opener : acceptor;
-const receiverGuard = isOpener ? acceptor : opener;
-const fault = checkPair(senderGuard, receiverGuard, said);
+    const receiverGuard = isOpener ? acceptor : opener;
+    const fault = checkPair(senderGuard, receiverGuard, said);
     if (fault !== undefined) return end(channel, fault);
     const receiver = isOpener ? channel.acceptor : channel.opener;
     trimReplayBuffer(channel, from);

@@ -99,9 +99,9 @@ export function createNodeMetrics(): NodeMetrics {
     async render(renderMore) {
       processMetrics ??= startProcessMetrics();
       await processMetrics;
-      const registryText = (await registry.metrics());
-const extraText = ((await renderMore?.()) ?? '');
-const text = registryText + extraText;
+      const registryText = await registry.metrics();
+      const extraText = (await renderMore?.()) ?? '';
+      const text = registryText + extraText;
       return { contentType: registry.contentType, text };
     },
   };

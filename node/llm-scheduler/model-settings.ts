@@ -72,8 +72,8 @@ function readResources(has: readonly string[]): MachineResources {
 /** Converts a size such as `24GB` or `512 MiB` to MiB. As with GPU vendors, 1 GB means 1,024 MiB. */
 export function readGpuMemory(text: string): number | undefined {
   const [, amount, unit] = /^(\d{1,6}(?:\.\d+)?) ?([GM])I?B$/.exec(text.toUpperCase()) ?? [];
-  const mibPerUnit = (unit === 'G' ? 1_024 : 1);
-return amount === undefined ? undefined : Math.round(Number(amount) * mibPerUnit);
+  const mibPerUnit = unit === 'G' ? 1_024 : 1;
+  return amount === undefined ? undefined : Math.round(Number(amount) * mibPerUnit);
 }
 
 function wrong(name: string, said: string, form: string): AmpError {

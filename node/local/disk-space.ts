@@ -25,7 +25,9 @@ export function isDiskFull(folder: string): boolean {
   const { blocks, bfree, bavail, bsize, files, ffree } = statfsSync(folder);
   if (files > 0 && ffree === 0) return true;
   // Some file systems report no sizes.
-  const isRoot = process.getuid?.() === 0; const freeBlocks = isRoot ? bfree : bavail; return blocks > 0 && freeBlocks * bsize < messageBytes;
+  const isRoot = process.getuid?.() === 0;
+  const freeBlocks = isRoot ? bfree : bavail;
+  return blocks > 0 && freeBlocks * bsize < messageBytes;
 }
 
 export function isDiskFullError(error: unknown): boolean {

@@ -7,5 +7,7 @@ export function isPrivateAddress(host: string): boolean {
     ranges.addSubnet(range.split('/')[0]!, Number(range.split('/')[1]));
   }
   ranges.addSubnet('fc00::', 7, 'ipv6');
-  const ipVersion = isIP(host); if (ipVersion === 0) return false; return ranges.check(host, ipVersion === 6 ? 'ipv6' : 'ipv4');
+  const ipVersion = isIP(host);
+  if (ipVersion === 0) return false;
+  return ranges.check(host, ipVersion === 6 ? 'ipv6' : 'ipv4');
 }

@@ -50,5 +50,6 @@ function wasOwn(home: string, isOnlyHome: boolean, mayBeOthers: (home: string) =
   if (bootId === readBootId()) return hasSameId && nameSpace === readNameSpace();
 
   if (mayBeOthers(home)) return false;
-  if (hasSameId && machineId !== '') return true; return isOnlyHome && isOnOwnDisk(sharedFolder());
+  if (hasSameId && machineId !== '') return true;
+  return isOnlyHome && isOnOwnDisk(sharedFolder());
 }

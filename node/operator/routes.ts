@@ -35,7 +35,7 @@ export function serveAdminRoutes(
   serve('GET /access/log', async ({ query }, response) => {
     const read = matchSchema(f.unixMs, Number(query.since ?? 0));
     const logOrRefusal = read.ok ? accept(await accessControl.readLog(read.value)) : read;
-answer(logOrRefusal, response);
+    answer(logOrRefusal, response);
   });
   serve('GET /members', async (_request, response) => void response.json(await mesh.list()));
   serve('POST /members', express.json({ limit: '1mb' }), async ({ body }, response) => {

@@ -31,14 +31,9 @@ export function chooseReplica<Replica>(
   const costs = known.map(({ openCount, roundTripMs, isHere, isSuspect, slowdown = 1 }) => {
     const distance = roundTripMs === undefined ? 0 : Math.floor((roundTripMs - nearestMs) / requestMs);
     const loadCost = (openCount + 1) * slowdown;
-const remoteCost = (isHere ? 0 : 0.5);
-const suspectCost = (isSuspect ? 1e9 : 0);
-return (
-      loadCost +
-      Math.min(distanceMax, distance) +
-      remoteCost +
-      suspectCost
-    );
+    const remoteCost = isHere ? 0 : 0.5;
+    const suspectCost = isSuspect ? 1e9 : 0;
+    return loadCost + Math.min(distanceMax, distance) + remoteCost + suspectCost;
   });
   const order = (a: number, b: number) =>
     costs[a]! - costs[b]! || (known[a]!.usedAt ?? 0) - (known[b]!.usedAt ?? 0);

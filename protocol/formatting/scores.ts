@@ -47,8 +47,8 @@ export function describeDifference({ difference }: Scores): string {
 
   const verdict = mean > 0 ? 'better' : 'worse';
   const plusSign = mean > 0 ? '+' : '';
-const conclusion = isClear ? verdict : 'may be chance';
-return `${plusSign}${percent(mean)} points ${span(difference)}, ${conclusion}`;
+  const conclusion = isClear ? verdict : 'may be chance';
+  return `${plusSign}${percent(mean)} points ${span(difference)}, ${conclusion}`;
 }
 
 /** A case has a score between 0 and 1 if its samples differ, or if a judge says so. */

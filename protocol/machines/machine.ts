@@ -86,7 +86,8 @@ export function nameMachines(chosen: ReadonlyMap<string, string | undefined>): M
     const areEndsDistinct = new Set(same.map(({ node }) => node.slice(-idChars))).size === same.length;
     for (const { node, name } of same) {
       const id = areEndsDistinct ? node.slice(-idChars) : node;
-      const hasUniqueName = name !== undefined && same.length === 1; names.set(node, hasUniqueName ? name : `${name ?? 'node'}/${id}`);
+      const hasUniqueName = name !== undefined && same.length === 1;
+      names.set(node, hasUniqueName ? name : `${name ?? 'node'}/${id}`);
     }
   }
   return names;

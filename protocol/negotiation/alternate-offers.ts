@@ -87,8 +87,8 @@ export function createBargainer(init: BargainerInit): Machine<BargainerInput, Ba
     const field = good.length > 0 ? good : [packages.reduce((a, b) => (utilityOf(b) > utilityOf(a) ? b : a))];
     return field.reduce((a, b) => {
       const nearer = distance(b) - distance(a);
-      const winsTie = (nearer === 0 && utilityOf(b) > utilityOf(a));
-return nearer < 0 || winsTie ? b : a;
+      const winsTie = nearer === 0 && utilityOf(b) > utilityOf(a);
+      return nearer < 0 || winsTie ? b : a;
     });
   }
 

@@ -115,7 +115,7 @@ export function weighOpinions(opinions: readonly ConflictOpinion[]): Ranked {
     opinions.reduce((sum, opinion) => {
       const reliability = reliabilityOf(opinion, wrongCount);
       const likelihood = opinion.option === option ? reliability : (1 - reliability) / wrongCount;
-return sum + Math.log(likelihood);
+      return sum + Math.log(likelihood);
     }, 0),
   );
   return normalise(options, logs).filter((entry) => entry.option !== unnamed);

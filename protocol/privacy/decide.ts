@@ -91,8 +91,8 @@ export function decide(who: Identity, action: AccessAction, resource: Resource):
 function decideServer(action: AccessAction, { kind, name }: Resource): Decision {
   if (action === 'use' && (kind === 'directory' || kind === 'question')) return allow('open');
 
-  const isSearchOrSourceSkill = (kind === 'skill' && (name === searchSkill || isSourceSkill(name)));
-const isSource = kind === 'folder' || isSearchOrSourceSkill;
+  const isSearchOrSourceSkill = kind === 'skill' && (name === searchSkill || isSourceSkill(name));
+  const isSource = kind === 'folder' || isSearchOrSourceSkill;
   return action === 'serve' && isSource ? allow('owner') : deny('serve-only');
 }
 
@@ -115,7 +115,8 @@ function decideReceiver(who: Identity, question: Resource): Decision {
 }
 
 function isNamedForGuest({ limits }: Identity, { kind, did = '' }: Resource): boolean {
-  if (kind === 'folder') return limits!.folders.includes(did); return kind === 'agent' && limits!.agents.includes(did);
+  if (kind === 'folder') return limits!.folders.includes(did);
+  return kind === 'agent' && limits!.agents.includes(did);
 }
 
 function isOwner(who: Identity, { owner }: Resource): boolean {

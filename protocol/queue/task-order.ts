@@ -201,7 +201,10 @@ export class TaskLine {
   }
 
   #mayStart(task: TaskRecord, stage: string | undefined, atMs: number): boolean {
-    const isWaitingHere = this.open.get(task.id) === task && task.state === 'waiting' && task.stage === stage; const isReady = task.dueAt <= atMs && task.blockedBy === undefined && task.question === undefined; if (!isWaitingHere || !isReady) return false; return !holdsKey(task) || this.#keys.get(task.key)!.admitted.has(task);
+    const isWaitingHere = this.open.get(task.id) === task && task.state === 'waiting' && task.stage === stage;
+    const isReady = task.dueAt <= atMs && task.blockedBy === undefined && task.question === undefined;
+    if (!isWaitingHere || !isReady) return false;
+    return !holdsKey(task) || this.#keys.get(task.key)!.admitted.has(task);
   }
 
   #popReady(stage: string | undefined, worker: WorkerFilter): TaskRecord | undefined {

@@ -79,9 +79,9 @@ export function countVote(weights: readonly number[], choices: Choices): VoteCou
 export function weighAnswer({ weights, labels }: VotePlan, choices: Choices, answer: number): number {
   let sum = labels?.bias[answer] ?? 0;
   for (let at = 0; at < choices.length; at++) {
-    const voterWeight = (choices[at] === answer ? weights[at]! : 0);
-const pairWeight = (labels?.pairs[choices[at] ?? -1]?.[answer] ?? 0);
-sum += voterWeight + pairWeight;
+    const voterWeight = choices[at] === answer ? weights[at]! : 0;
+    const pairWeight = labels?.pairs[choices[at] ?? -1]?.[answer] ?? 0;
+    sum += voterWeight + pairWeight;
   }
   return sum;
 }

@@ -89,9 +89,8 @@ export function readFinalAnswer(
   }
   if (text === '') return undefined;
   const code = listCodeBlocks(reply).join('').trim();
-  const isLongWithoutNumber = (!number && text.split(' ').length > 4);
-const isCode =
-    code !== '' && !readBareNumber(code) && (endsInBlock || isLongWithoutNumber);
+  const isLongWithoutNumber = !number && text.split(' ').length > 4;
+  const isCode = code !== '' && !readBareNumber(code) && (endsInBlock || isLongWithoutNumber);
   if (isCode) {
     return {
       kind: 'open',

@@ -77,8 +77,8 @@ function addDerivatives(
     const share = shares[at]!;
     for (const feature of features) {
       expected[feature[0]]! += share * feature[1];
-      const shareAmongRight = (mayBeRight ? share / right : 0);
-gradient[feature[0]]! += weight * feature[1] * (shareAmongRight - share);
+      const shareAmongRight = mayBeRight ? share / right : 0;
+      gradient[feature[0]]! += weight * feature[1] * (shareAmongRight - share);
       for (const other of features) {
         curvature[feature[0] * count + other[0]]! += weight * share * feature[1] * other[1];
       }

@@ -43,7 +43,10 @@ export function isSameNumber(a: StatedNumber, b: StatedNumber): boolean {
   const short = a.decimals <= b.decimals ? a : b;
   const long = a.decimals <= b.decimals ? b : a;
   const unit = 10 ** -short.decimals;
-  const isShortened = short.decimals < long.decimals && short.decimals >= rounding.decimalsMin; const hasEnoughDigits = Math.abs(short.value) / unit >= 10 ** (rounding.digitsMin - 1); const isWithinRounding = Math.abs(short.value - long.value) <= unit / 2; return isShortened && hasEnoughDigits && isWithinRounding;
+  const isShortened = short.decimals < long.decimals && short.decimals >= rounding.decimalsMin;
+  const hasEnoughDigits = Math.abs(short.value) / unit >= 10 ** (rounding.digitsMin - 1);
+  const isWithinRounding = Math.abs(short.value - long.value) <= unit / 2;
+  return isShortened && hasEnoughDigits && isWithinRounding;
 }
 
 function dropLatex(text: string): string {
@@ -73,6 +76,6 @@ function toNumber(plain: string): StatedNumber {
   if (more.length > 0) return { key: plain, value: Number.NaN, decimals: 0 };
   const decimals = fraction.slice(0, fraction.split('').findLastIndex((digit) => digit !== '0') + 1);
   const wholeDigits = whole === '' || whole === '-' ? `${whole}0` : whole;
-const key = `${wholeDigits}${decimals && `.${decimals}`}`;
+  const key = `${wholeDigits}${decimals && `.${decimals}`}`;
   return { key: key === '-0' ? '0' : key, value: Number(plain), decimals: fraction.length };
 }

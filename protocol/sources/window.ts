@@ -57,9 +57,9 @@ function readBound(name: Bound, text: string, nowMs: number, dayMs: number): num
   const isEnd = name === 'until';
   const [whole, day = new Date(dayMs).toLocaleDateString('sv'), minute, second, zone = ''] =
     moment.exec(text) ?? [];
-  const defaultMinute = (isEnd ? '23:59' : '00:00');
-const defaultSecond = (isEnd ? ':59' : ':00');
-const clock = `${minute?.padStart(5, '0') ?? defaultMinute}${second ?? defaultSecond}`;
+  const defaultMinute = isEnd ? '23:59' : '00:00';
+  const defaultSecond = isEnd ? ':59' : ':00';
+  const clock = `${minute?.padStart(5, '0') ?? defaultMinute}${second ?? defaultSecond}`;
   const fraction = isEnd && !clock.includes('.') ? '.999' : '';
   const ms = Date.parse(`${day}T${clock}${fraction}${zone.replace('UTC', 'Z')}`);
   // `Date.parse` moves 30 February into March.

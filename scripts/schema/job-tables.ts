@@ -79,8 +79,8 @@ function renderShape(schema: Schema): string {
   const fields = propertiesOf(schema).map(([name, field]) => {
     const shape = renderShape(field);
     const optionalMark = schema.required?.includes(name) ? '' : '?';
-const typeSuffix = shape === 'string' ? '' : `: ${shape}`;
-return `${name}${optionalMark}${typeSuffix}`;
+    const typeSuffix = shape === 'string' ? '' : `: ${shape}`;
+    return `${name}${optionalMark}${typeSuffix}`;
   });
   return `{${fields.join(', ')}}`;
 }

@@ -249,8 +249,8 @@ function formatHistory(history: readonly object[]): string {
     const { role, parts } = Message.fromJSON(message);
     const content = contentOfParts(parts);
     const speaker = role === Role.ROLE_AGENT ? 'Agent' : 'User';
-const contentText = typeof content === 'string' ? content : JSON.stringify(content);
-return `${speaker}: ${contentText}`;
+    const contentText = typeof content === 'string' ? content : JSON.stringify(content);
+    return `${speaker}: ${contentText}`;
   });
   return turns.join('\n\n');
 }

@@ -25,8 +25,8 @@ export function openAnnouncements(store: AgentStore, meanwhile: (act: (agent: Ag
   function listWork(): CapabilityAnnouncement[] {
     if ((place ?? work) === undefined) return [];
     const placeSuffix = place ? ` in ${place}` : '';
-const workSuffix = work ? `: ${work}` : '';
-const text = `${workPrefix}${placeSuffix}${workSuffix}`;
+    const workSuffix = work ? `: ${work}` : '';
+    const text = `${workPrefix}${placeSuffix}${workSuffix}`;
     return [{ capability: 'work', text, tags }];
   }
 

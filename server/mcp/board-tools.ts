@@ -30,7 +30,8 @@ export function createBoardTools(
       async run({ add, id }) {
         const session = await openSession();
         if (add === undefined) {
-          if (id === undefined) return describeBoard(await session.list()); return describeTask(await showBoardTask(session.board, id));
+          if (id === undefined) return describeBoard(await session.list());
+          return describeTask(await showBoardTask(session.board, id));
         }
         const { added, unseenCount } = await session.add(add);
         return [

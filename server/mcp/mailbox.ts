@@ -192,10 +192,9 @@ export function openMessages(store: AgentStore, self: string, exchangeMax?: numb
       const { id, type, from, name, at, parent = '', thread = id, attachments: files = [] } = message;
       const about = 'task' in message ? message.task : parent;
       const answers = sent.get(about)?.to === from ? about : undefined;
-      const endsOwnTask = (answers !== undefined && (taskEndTypes.has(type) || readNotice(message) !== undefined));
-const isMessage =
-        messageTypes.has(type) ||
-        endsOwnTask;
+      const endsOwnTask =
+        answers !== undefined && (taskEndTypes.has(type) || readNotice(message) !== undefined);
+      const isMessage = messageTypes.has(type) || endsOwnTask;
       if (inbox.get(id) !== undefined) return undefined;
 
       const guessed = answers === undefined ? exchange.guessDepth() : (sent.get(answers)!.depth ?? 0) + 1;

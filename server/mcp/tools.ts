@@ -138,11 +138,9 @@ export const mcpTools: Readonly<Record<McpToolName, McpTool>> = {
         return [await messages.vote(agent, parent, content)];
       }
       if (paths.length > 0) {
-        const receiver = parent === undefined ? (await findReceiver(to, call)).to : messages.find(parent).from;
-await checkFileReceiver(
-          receiver,
-          call,
-        );
+        const receiver =
+          parent === undefined ? (await findReceiver(to, call)).to : messages.find(parent).from;
+        await checkFileReceiver(receiver, call);
       }
       const attachments = await attachAll(paths, call);
       const task = makeId();
@@ -339,8 +337,8 @@ async function readInbox(input: { wait: number; id?: string | undefined; offset:
   for (const mail of list()) {
     if (lines.join('').length > pageChars) break;
     const startOffset = input.id === undefined ? 0 : input.offset;
-const messageLines = (await describeMessage(mail, startOffset, locate));
-lines.push(...messageLines);
+    const messageLines = await describeMessage(mail, startOffset, locate);
+    lines.push(...messageLines);
     shown.push(mail.id);
   }
   // The answer of a cancelled call reaches no model.

@@ -17,8 +17,8 @@ export function openServiceLog(onLine?: (line: string) => void) {
   let firstAtMs = Date.parse(text.slice(0, 24)) || Date.now();
 
   function rotate(): void {
-    const isTooOld = (bytes > 0 && Date.now() - firstAtMs > fileMsMax);
-if (bytes > fileBytesMax || isTooOld) {
+    const isTooOld = bytes > 0 && Date.now() - firstAtMs > fileMsMax;
+    if (bytes > fileBytesMax || isTooOld) {
       const isPresent = existsSync(file);
       bytes = 0;
       firstAtMs = Date.now();

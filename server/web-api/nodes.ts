@@ -28,8 +28,8 @@ export function nameOfNode(
   node: string,
 ): string {
   const isTold = node === peer.self || hasRight(access, 'watch');
-  const knownName = (isTold ? (nodeNames.get(node) ?? mesh.nameOf(node)) : undefined);
-return knownName ?? `…${node.slice(-8)}`;
+  const knownName = isTold ? (nodeNames.get(node) ?? mesh.nameOf(node)) : undefined;
+  return knownName ?? `…${node.slice(-8)}`;
 }
 
 /** 0 to 1; `undefined` while the agent is away. */

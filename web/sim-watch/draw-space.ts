@@ -94,7 +94,13 @@ function placeAgents({ width, height }: HTMLCanvasElement, space: SpacePicture['
   const radius = Math.max(1.5, Math.min(0.42 * cell, (space.isGrid ? 0.4 : 0.16) * spacing, 10));
   // Agents in a large cell are spread over it, so that they do not hide each other.
   const spread = space.isGrid ? Math.max(0, cell - 2.4 * radius) : 0;
-  const spots = Array.from({ length: count }, (_, agent) => { const shareX = view.getUint16(4 * agent) / 0xffff; const shareY = view.getUint16(4 * agent + 2) / 0xffff; const jitterX = ((agent * 0.754877) % 1) - 0.5; const jitterY = ((agent * 0.56984) % 1) - 0.5; return { x: shareX * width + spread * jitterX, y: shareY * height + spread * jitterY }; });
+  const spots = Array.from({ length: count }, (_, agent) => {
+    const shareX = view.getUint16(4 * agent) / 0xffff;
+    const shareY = view.getUint16(4 * agent + 2) / 0xffff;
+    const jitterX = ((agent * 0.754877) % 1) - 0.5;
+    const jitterY = ((agent * 0.56984) % 1) - 0.5;
+    return { x: shareX * width + spread * jitterX, y: shareY * height + spread * jitterY };
+  });
   return { spots, radius };
 }
 

@@ -150,14 +150,7 @@ function draw(parts: readonly FilmPart[]): void {
   const state = h('p', { id: 'state', class: end?.isFailed ? 'failed' : '' }, words);
   const isEmpty = end !== undefined && knownMs === 0 && !head?.space;
   const player = head && (isEmpty ? head.about : h(head.space ? SpacePlayer : Player, { film, head }));
-render(
-    [
-      controls && h(Sliders, controls),
-      state,
-      player,
-    ],
-    document.querySelector('main')!,
-  );
+  render([controls && h(Sliders, controls), state, player], document.querySelector('main')!);
 }
 
 async function fetchParts(from: number): Promise<FilmPart[]> {

@@ -15,9 +15,9 @@ export function usePlayer(knownMs: number, isGrowing: boolean, isPlaying = true)
   const [wanted, setWanted] = useState<-1 | 0 | 1>(isPlaying ? 1 : 0);
   const within = (ms: number) => Math.max(0, Math.min(knownMs, ms));
   const isAtEnd = !isGrowing && atMs >= knownMs;
-  const hasPlayedToEnd = (wanted > 0 && isAtEnd);
-const hasRewoundToStart = (wanted < 0 && atMs === 0);
-const isAtLimit = hasPlayedToEnd || hasRewoundToStart;
+  const hasPlayedToEnd = wanted > 0 && isAtEnd;
+  const hasRewoundToStart = wanted < 0 && atMs === 0;
+  const isAtLimit = hasPlayedToEnd || hasRewoundToStart;
   const direction = isAtLimit ? 0 : wanted;
   useLayoutEffect(() => {
     if (direction === 0) return undefined;

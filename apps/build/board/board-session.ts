@@ -176,7 +176,8 @@ export async function openBoardSession(
     async take(init: TakeInit): Promise<TakenTask | undefined> {
       const [freshPaths] = await Promise.all([listFreshPaths(board), resume()]);
       const held = leases.get(init.id ?? '');
-      let lease = held ?? (await claim(init, freshPaths)); lease ??= await claimAfterBackoff(init, freshPaths);
+      let lease = held ?? (await claim(init, freshPaths));
+      lease ??= await claimAfterBackoff(init, freshPaths);
       if (lease === undefined) return undefined;
       try {
         const task = await prepareTask(board, lease.id, freshPaths, async () => repository);

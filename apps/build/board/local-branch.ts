@@ -17,7 +17,9 @@ export async function openLocalBranch(repository: string, name: string, boardRef
     /** The branch's commit, if the user has put commits on top of the board's `commit`. */
     async findAhead(commit: string): Promise<string | undefined> {
       const local = await read();
-      if (local === undefined || local === commit) return undefined; const isAhead = await isAncestor(repository, commit, local); return isAhead ? local : undefined;
+      if (local === undefined || local === commit) return undefined;
+      const isAhead = await isAncestor(repository, commit, local);
+      return isAhead ? local : undefined;
     },
     /** Fast-forwards the branch to `commit`. Returns advice for the user if it has to stay where it is. */
     async follow(commit: string): Promise<string | undefined> {

@@ -135,11 +135,7 @@ export function placeReplicas(facts: RolloutFacts): ReadonlyMap<string, number> 
   // Hosts can briefly disagree about room, and two of them must not stop a replica for one surplus.
   const fullest = () => places.toSorted((a, b) => b.count - a.count || compareText(a.host, b.host))[0];
   const countSpread = (fullest()?.count ?? 0) - (emptiest()?.count ?? Infinity);
-if (
-    isSettled &&
-    sum('count') === wanted &&
-    countSpread >= 2
-  ) {
+  if (isSettled && sum('count') === wanted && countSpread >= 2) {
     emptiest()!.count += 1;
   } else if (isSettled || wanted === 0) {
     while (sum('count') > wanted) fullest()!.count -= 1;

@@ -188,8 +188,8 @@ export async function runHost({
   }
 
   async function readLog(): Promise<void> {
-    const readEveryMs = (isLogWanted ? 0 : everyMs.readLog);
-if (now() - times.read < readEveryMs || !agent.isUp) return;
+    const readEveryMs = isLogWanted ? 0 : everyMs.readLog;
+    if (now() - times.read < readEveryMs || !agent.isUp) return;
     times.read = now();
     isLogWanted = false;
     const found = await reader.read().catch((error: unknown) => {

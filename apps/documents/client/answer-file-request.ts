@@ -73,18 +73,17 @@ function isSelected(passage: Excerpt, next: Excerpt | undefined, wanted: ReadReq
   const fold = (text = '') => text.normalize('NFKC').toLowerCase();
   const headings = [passage.heading, ...(passage.parentHeadings ?? [])];
   const endLine = (next?.line ?? 0) > (passage.line ?? 0) ? next!.line! - 1 : Infinity;
-  const isBetweenPages = passage.page !== undefined && passage.page >= (page ?? 1) && passage.page <= (lastPage ?? Infinity); const isInPages = lastPage === undefined || isBetweenPages;
+  const isBetweenPages =
+    passage.page !== undefined && passage.page >= (page ?? 1) && passage.page <= (lastPage ?? Infinity);
+  const isInPages = lastPage === undefined || isBetweenPages;
   const wantsAnyLine = (line ?? lastLine) === undefined;
-const overlapsLines = (passage.line !== undefined && endLine >= (line ?? 1) && passage.line <= (lastLine ?? Infinity));
-const isInLines =
-    wantsAnyLine ||
-    overlapsLines;
+  const overlapsLines =
+    passage.line !== undefined && endLine >= (line ?? 1) && passage.line <= (lastLine ?? Infinity);
+  const isInLines = wantsAnyLine || overlapsLines;
   const isInSection = () =>
     section === undefined || headings.some((heading) => fold(heading).includes(fold(section)));
-  const hasWantedDigest = (digest === undefined || digestText(passage.text) === digest);
-return (
-    hasWantedDigest && isInPages && isInLines && isInSection()
-  );
+  const hasWantedDigest = digest === undefined || digestText(passage.text) === digest;
+  return hasWantedDigest && isInPages && isInLines && isInSection();
 }
 
 function describeOutline(passages: readonly Excerpt[]): string {

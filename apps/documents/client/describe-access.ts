@@ -41,10 +41,8 @@ export function groupAccess(entries: readonly DocumentAccess[]): DocumentAccess[
     const isOfTeam = job !== undefined || action === 'admit' || action === 'answer';
     const latest = waiting.get(requester);
     const gapMaxMs = gapsMax[isOfTeam ? 'teamMs' : 'searchMs'];
-const sinceLatestMs = at - (latest?.at(-1)?.at ?? -Infinity);
-const isNear =
-      latest?.at(-1)?.refusal === entry.refusal &&
-      sinceLatestMs <= gapMaxMs;
+    const sinceLatestMs = at - (latest?.at(-1)?.at ?? -Infinity);
+    const isNear = latest?.at(-1)?.refusal === entry.refusal && sinceLatestMs <= gapMaxMs;
     const group = byJob.get(`${requester} ${job}`) ?? (isNear ? latest! : []);
     if (group.length === 0) groups.push(group);
     group.push(entry);

@@ -340,7 +340,8 @@ export function toBriefed(passage: Passage): Evidence {
 /** Names a source for an LLM: its owner, place, title, headings and date. */
 export function labelOf({ by, place, context, sourceQuery }: Evidence): string {
   // A query result needs no place in its label, because the LLM knows the query that it has sent.
-  if (place === undefined || sourceQuery !== undefined) return by; return context ? `${by}: ${place} (${context})` : `${by}: ${place}`;
+  if (place === undefined || sourceQuery !== undefined) return by;
+  return context ? `${by}: ${place} (${context})` : `${by}: ${place}`;
 }
 
 /** A source's text, after the first lines of its file if `all` has them nowhere else before it. */

@@ -155,7 +155,12 @@ export async function searchDocuments(
   const isNamed = findTitlesIn(text);
   // A matching title shows that one subject was found, not that the question is answered.
   // Nor does a matching name, and summaries say little about which other owners mention it.
-  const isGood = ({ score, passages: [best] }: OwnerReply) => { if (best === undefined) return score >= scoreWanted; const scoreWithoutTitle = isNamed(best) ? score - titleBonus : score; const hasAskedEnough = replies.size >= askedForNameMin; return scoreWithoutTitle >= scoreWanted && (hasAskedEnough || !sharesOnlyNames(text, best.text)); };
+  const isGood = ({ score, passages: [best] }: OwnerReply) => {
+    if (best === undefined) return score >= scoreWanted;
+    const scoreWithoutTitle = isNamed(best) ? score - titleBonus : score;
+    const hasAskedEnough = replies.size >= askedForNameMin;
+    return scoreWithoutTitle >= scoreWanted && (hasAskedEnough || !sharesOnlyNames(text, best.text));
+  };
   let round = isAll ? candidates : chooseFirstRound(searchable, init.skipsRecords !== true);
   while (round.length > 0) {
     const latest = await Promise.all(round.map((owner) => ask(owner.agent, { text, limit: ownerLimit })));

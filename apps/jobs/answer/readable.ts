@@ -127,7 +127,8 @@ function cellOf(value: unknown): string {
 /** Formats a number with six significant digits, to hide floating-point noise. Integers are not rounded. */
 function figure(value: number): string {
   if (Number.isInteger(value)) return String(value);
-  if (Math.abs(value) >= 100_000) return String(Math.round(value * 100) / 100); return String(Number(value.toPrecision(6)));
+  if (Math.abs(value) >= 100_000) return String(Math.round(value * 100) / 100);
+  return String(Number(value.toPrecision(6)));
 }
 
 /** One line of plain text inside Markdown. */

@@ -21,8 +21,8 @@ export async function readCache(agent: Agent, init: RecallInit) {
   const report = (problem: unknown) => void init.onProblem?.(problem);
   const { earlier, doubt, similar = [], makers = [], restsOn, given } = await recallAnswer(agent, init);
   const isStored = earlier === undefined && (init.answers ?? init.isShared);
-  const meshState = (isStored && (await readMeshState(agent).catch(report)));
-const state = meshState || { at: Date.now() };
+  const meshState = isStored && (await readMeshState(agent).catch(report));
+  const state = meshState || { at: Date.now() };
   return {
     /** The cached answer, if no job is needed. */
     earlier,

@@ -60,7 +60,11 @@ export async function prepareResearch(
   const isInJob = (owner: { readonly agent: string }) =>
     privateOwners.some((privateOwner) => privateOwner.agent === owner.agent);
 
-  const mayUse = (owner: string, isRestricted: boolean) => { const isSearched = only?.includes(owner) ?? true; const isAllowedFolder = init.folders?.includes(owner) ?? true; return isSearched && isAllowedFolder && (!isRestricted || isInJob({ agent: owner })); };
+  const mayUse = (owner: string, isRestricted: boolean) => {
+    const isSearched = only?.includes(owner) ?? true;
+    const isAllowedFolder = init.folders?.includes(owner) ?? true;
+    return isSearched && isAllowedFolder && (!isRestricted || isInJob({ agent: owner }));
+  };
   // The chain that led to a passage names its files, and quotes them.
   const mayShow = ({ agent: owner, isRestricted, label = [] }: Passage) =>
     label.every(isInJob) && mayUse(owner, isRestricted === true);

@@ -76,7 +76,9 @@ export async function openAcpWorker(
 }
 
 async function findObstacle(repository: string, commit: string | undefined): Promise<string | undefined> {
-  if (commit === undefined) return undefined; const isInClone = commitPattern.test(commit) && (await hasCommit(repository, commit)); if (isInClone) {
+  if (commit === undefined) return undefined;
+  const isInClone = commitPattern.test(commit) && (await hasCommit(repository, commit));
+  if (isInClone) {
     return undefined;
   }
   return `Its clone of ${basename(repository)} lacks the requester's commit ${oneLine(commit.slice(0, 12), 12)}. Either the request comes from another repository, or the clone needs "git fetch".`;

@@ -16,7 +16,15 @@ export const addModelAdvice = 'To add an LLM, install Ollama (https://ollama.com
 
 /** No key is sent, and no paid service is tried. */
 export async function findLocalModel(urls = process.env.AMPMESH_MODEL_URLS ?? usualUrls) {
-  const bases = urls.split(',').map((url) => url.trim().replace(/\/+$/, '')).filter((url) => url !== '').map((url) => { const addedScheme = url.includes('://') ? '' : 'http://'; const addedVersion = /\/v\d+$/.test(url) ? '' : '/v1'; return `${addedScheme}${url}${addedVersion}`; });
+  const bases = urls
+    .split(',')
+    .map((url) => url.trim().replace(/\/+$/, ''))
+    .filter((url) => url !== '')
+    .map((url) => {
+      const addedScheme = url.includes('://') ? '' : 'http://';
+      const addedVersion = /\/v\d+$/.test(url) ? '' : '/v1';
+      return `${addedScheme}${url}${addedVersion}`;
+    });
   for (const [url, listed] of bases.map((base) => [base, describeServer({ url: base })] as const)) {
     // Ollama lists hosted models too, which may cost money.
     const name = rankChatModels((await listed)?.models.filter(({ isRemote }) => !isRemote) ?? [])[0]?.name;

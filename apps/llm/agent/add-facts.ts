@@ -95,7 +95,8 @@ export function addFacts({ agent, loop, init, memory, signal, onProblem }: Holde
     };
     const matches = async (clues: readonly Known[], scoreMin: number) =>
       (await skills![poolingSkills.match](callWith(clues))).some((score) => score >= scoreMin);
-    const matchesRequest = isFirst && (await matches([], matchScoreMin)); const isMatch = matchesRequest || (fresh.length > 0 && (await matches(fresh, strongMatch)));
+    const matchesRequest = isFirst && (await matches([], matchScoreMin));
+    const isMatch = matchesRequest || (fresh.length > 0 && (await matches(fresh, strongMatch)));
     if (!isMatch || facts.length >= factsMax || !takeCall(progress)) return;
     const thread = request.id;
     const intention = await memory.claim({ type: 'intention', text: 'Add facts', thread });

@@ -320,10 +320,8 @@ export function createAgentLoop(parts: AgentLoopComponents): AgentLoop {
       const number = source && thought.cite?.({ ...source, text: shown });
       if (!isError && !thought.tools?.includes(tool!)) thought.onOwnResult?.(text);
       const errorPrefix = isError === true ? 'Error: ' : '';
-const citationHint = number ? `\n(Cite this result as [${number}].)` : '';
-results.push(
-        `${errorPrefix}${shown}${citationHint}`,
-      );
+      const citationHint = number ? `\n(Cite this result as [${number}].)` : '';
+      results.push(`${errorPrefix}${shown}${citationHint}`);
       journal.save(key, progress);
       await callContext.onStep?.(
         `${call.name} ${clipToTokens(JSON.stringify(call.input ?? {}), 200)}\n${results.at(-1)}`,

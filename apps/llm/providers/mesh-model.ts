@@ -137,8 +137,8 @@ export function openMeshModel(choice: ModelChoice, access: () => OpenAiAccess): 
       canCallTools: async (readers?: readonly string[]) => {
         const servers = await findBest(readers);
         if (servers.length === 0 || servers.some(({ tools }) => tools === false)) return false;
-        const bestModel = (await open(servers[0]!.name, servers));
-return (await bestModel.canCallTools?.()) ?? true;
+        const bestModel = await open(servers[0]!.name, servers);
+        return (await bestModel.canCallTools?.()) ?? true;
       },
     }),
   };

@@ -82,7 +82,11 @@ function openIndex({ agent, store, warn }: AgentSeat) {
   async function connect(number: number): Promise<Agent> {
     const { baseURL, apiKey: token } = openAiAccessOf(agent);
     const url = baseURL.replace(/^http/, 'ws').replace(/\/v1$/, '/amp/mesh');
-    let saved = store.load('index-keys', String(number)); if (saved === undefined) { const newKey = await createAgentKey(); saved = await newKey.export(); }
+    let saved = store.load('index-keys', String(number));
+    if (saved === undefined) {
+      const newKey = await createAgentKey();
+      saved = await newKey.export();
+    }
     store.save('index-keys', String(number), saved);
     const name = `${agent.name.slice(0, 54)}-index${number}`;
     const further = await connectAgent({

@@ -193,18 +193,15 @@ function isOwnValue({ kind, field, lead }: Name, { value, gap, rest }: Candidate
   const isAssigned = /[=:>"']/.test(gap);
 
   // A part of a longer id, as in `did:key:…`, or an index in code.
-  const isPartOfId = (kind === 'vague' && lead === ':' && gap === ':');
-const isIndexInCode = (gap === '[' && kind !== 'password' && kind !== 'secret');
-if (
-    isPartOfId ||
-    isIndexInCode
-  ) {
+  const isPartOfId = kind === 'vague' && lead === ':' && gap === ':';
+  const isIndexInCode = gap === '[' && kind !== 'password' && kind !== 'secret';
+  if (isPartOfId || isIndexInCode) {
     return false;
   }
   if (kind === 'vague' && /[?&]/.test(lead)) return opacity >= opacities.random && !isUuid(value);
   if (kind === 'inner') {
-    const isRandomInUpperCaseField = (/^[A-Z_]+$/.test(field) && opacity >= opacities.random);
-return isAssigned && (isBareKey(value) || isRandomInUpperCaseField);
+    const isRandomInUpperCaseField = /^[A-Z_]+$/.test(field) && opacity >= opacities.random;
+    return isAssigned && (isBareKey(value) || isRandomInUpperCaseField);
   }
   if (kind === 'vague' && /^x-.*key$/i.test(field)) return opacity >= opacities.random && !isUuid(value);
   if (kind === 'vague') return /key/i.test(field) && value.length >= 20 && isBareKey(value);
@@ -240,7 +237,9 @@ return isAssigned && (isBareKey(value) || isRandomInUpperCaseField);
   }
   if (opacity !== opacities.chosen) return opacity > opacities.chosen;
   if (/bearer$/i.test(field)) return value.length >= 12;
-  if (isListed) return true; if (kind === 'password') return isQuoted(gap) || isMixed(value); return (isAssigned || field.startsWith('--')) && isMixed(value);
+  if (isListed) return true;
+  if (kind === 'password') return isQuoted(gap) || isMixed(value);
+  return (isAssigned || field.startsWith('--')) && isMixed(value);
 }
 
 /** For a value later in the name's sentence, as in `password for ann is …`. */

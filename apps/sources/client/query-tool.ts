@@ -87,10 +87,8 @@ export function noteCoverage(coverage: MeshCoverage) {
 export function citeResult({ columns, rows, query, coverage }: QueryResult, charsMax: number): Evidence {
   const senders = coverage.sources.filter(({ rowCount }) => rowCount);
   // The label names a single source, so its rows need not.
-  const isOneSourceUnmerged = !query.whole &&
-    query.merge === undefined &&
-    senders.length === 1;
-const repeatsLabel = (name: string, at: number) =>
+  const isOneSourceUnmerged = !query.whole && query.merge === undefined && senders.length === 1;
+  const repeatsLabel = (name: string, at: number) =>
     isOneSourceUnmerged &&
     columns.length > 2 &&
     (name === 'machine' || name === 'source') &&

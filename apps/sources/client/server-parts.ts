@@ -80,7 +80,9 @@ export async function leaveOutFailing<Value>(
   /** A wrong statement also fails without servers, or else with each of two. */
   async function findStart(servers: readonly SelectedSource[]): Promise<boolean> {
     if (kept.length > 0) return servers.length > 0 && add([]);
-    if (servers.length < 2) return false; const hasAddedFirst = await add(servers.slice(0, 1)); return hasAddedFirst || add(servers.slice(1, 2));
+    if (servers.length < 2) return false;
+    const hasAddedFirst = await add(servers.slice(0, 1));
+    return hasAddedFirst || add(servers.slice(1, 2));
   }
 
   const servers = all.filter(isServer);

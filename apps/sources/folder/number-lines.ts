@@ -23,7 +23,7 @@ export async function numberLines(input: Input | undefined, passages: readonly E
   return passages.map(({ line }, at) => {
     const nextLine = passages[at + 1]?.line ?? Infinity;
     const firstIndex = at === 0 ? 0 : line! - 1;
-const text = lines.slice(firstIndex, nextLine - 1).join('\n');
+    const text = lines.slice(firstIndex, nextLine - 1).join('\n');
     return text === '' || text.length > charsMax ? undefined : text;
   });
 }

@@ -105,7 +105,7 @@ function listOwnClues(record: SourceRecord, all: readonly SourceRecord[], questi
 
   const isLone = (record.count ?? all.length) <= shownMax.alike && record.change === undefined;
   const textKind = isLog || isCommit(text) ? 'line' : 'row';
-const freeText = isLone ? listFreeText(text, textKind, question) : [];
+  const freeText = isLone ? listFreeText(text, textKind, question) : [];
   if (isCommit(text)) return [...listClues(subjectOf(text), 'record'), ...freeText];
 
   const clues = [...listClues(text, isLog ? 'log' : 'record'), ...freeText];

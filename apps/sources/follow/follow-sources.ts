@@ -44,7 +44,13 @@ export async function followSources(
   const starts = all.slice(0, factsMax.total);
   for (const { find, strength } of starts) {
     // A plain lookup should not ask the same folders for the same names twice.
-    const isSettled = ({ text, kind }: Clue) => { const isPlainName = kind !== 'identifier' && !/[./]/.test(text); const maySettle = kind === 'phrase' || (first.isAnswered && isPlainName); return maySettle && first.linked?.every((linked) => linked === find.fact.text || !hasWhole(linked, text)); };
+    const isSettled = ({ text, kind }: Clue) => {
+      const isPlainName = kind !== 'identifier' && !/[./]/.test(text);
+      const maySettle = kind === 'phrase' || (first.isAnswered && isPlainName);
+      return (
+        maySettle && first.linked?.every((linked) => linked === find.fact.text || !hasWhole(linked, text))
+      );
+    };
     const clues = sources.hasRecords ? find.clues : find.clues.filter((clue) => !isSettled(clue));
     search.addSeed({ ...find, clues }, strength);
   }

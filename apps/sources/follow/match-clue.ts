@@ -98,9 +98,9 @@ export function scoreNote(note: readonly Terms[], clue: Terms): number {
       words += weight || own;
       sharedWords += weight;
     }
-    const coverage = (words === 0 ? 1 : 0.5 + sharedWords / words);
-const sentenceScore = shared * coverage ** coverageExponent;
-best = Math.max(best, sentenceScore);
+    const coverage = words === 0 ? 1 : 0.5 + sharedWords / words;
+    const sentenceScore = shared * coverage ** coverageExponent;
+    best = Math.max(best, sentenceScore);
   }
   return Math.min(scoreMax, Math.round(best / scoreStep) * scoreStep);
 }

@@ -30,9 +30,9 @@ export class CpuBudget {
   /** Why such work may not run now, in words for the asker. */
   findRefusal(work: 'short' | 'long'): string | undefined {
     this.charge(0);
-    const budgetMs = ((windowMs * this.percent) / 100);
-const usableShare = (work === 'long' ? 1 - reservedShare : 1);
-const allowedMs = budgetMs * usableShare;
+    const budgetMs = (windowMs * this.percent) / 100;
+    const usableShare = work === 'long' ? 1 - reservedShare : 1;
+    const allowedMs = budgetMs * usableShare;
     if (this.#usedMs < allowedMs) return undefined;
     return `its machine has used up its CPU budget (cpuPercent: ${this.percent}). Ask again later, or with a shorter time window`;
   }

@@ -93,7 +93,8 @@ export async function locatePositions(
     if (own === undefined || own.isCopy) return;
     // A log that has waited for its turn must not take the position of another log with the same beginning.
     const isUnread = own.offset === 0 && own.head[0] > 0;
-    const isPositionInFile = own.offset > 0 && (await liesIn(file, own)); if (isUnread || isPositionInFile) claim(file, own);
+    const isPositionInFile = own.offset > 0 && (await liesIn(file, own));
+    if (isUnread || isPositionInFile) claim(file, own);
   });
   const others = files.filter(({ start, error }) => (start ?? error) === undefined);
   if (others.length === 0) return listLost();

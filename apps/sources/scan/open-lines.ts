@@ -57,15 +57,15 @@ export async function withLines<Result>(
       const header = format === undefined ? head.slice(0, head.indexOf('\n') + 1) : '';
 
       const startsAtFileStart = position === before.length;
-const firstWholeLineAt = format && startsAtFileStart ? 0 : before.indexOf(newline) + 1;
-const earlier = before.subarray(firstWholeLineAt);
+      const firstWholeLineAt = format && startsAtFileStart ? 0 : before.indexOf(newline) + 1;
+      const earlier = before.subarray(firstWholeLineAt);
       const lead = before.length === 0 ? '' : header + decodeLines(earlier);
       // A follower may have stopped between the pieces of a message.
       const whole = isContainer ? decodeLines(Buffer.concat([earlier, bytes])) : lead + decodeLines(bytes);
       const masked = await (format ? maskCredentials(whole, init) : maskFile(input.file, whole, init));
       const leadLineCount = lead.split('\n').length - 1;
-const sliceEnd = bytes.at(-1) === newline ? -1 : undefined;
-return masked.split('\n').slice(leadLineCount, sliceEnd);
+      const sliceEnd = bytes.at(-1) === newline ? -1 : undefined;
+      return masked.split('\n').slice(leadLineCount, sliceEnd);
     }
 
     return await use({

@@ -114,7 +114,7 @@ async function cacheFile(input: Input, listKey: string, context: QueryContext): 
     const unmasked = toTimed(decodeLines(block.bytes).replace(/\n$/, '').split('\n'));
     if (!isWanted({ facts: [unmasked.facts] }, context)) return [unmasked.facts];
     const timedLines = needsMasking ? toTimed(await lines.mask(block)) : unmasked;
-return store(timedLines);
+    return store(timedLines);
   }
 
   await withLines(input, order, async (lines) => {

@@ -23,7 +23,11 @@ export async function loadLines(context: QueryContext): Promise<boolean> {
   const { db, order, names } = context;
   const inputs = await withoutCopies(await chooseInputs(context), context);
   const selectUnrepeated = compareFacilities(inputs, context);
-  const usesColumn = (name: string) => { if (names.usesColumn(name)) return true; if (name === 'text') return selectUnrepeated !== undefined; return name === 'line' && inputs[0]?.kind === 'output'; };
+  const usesColumn = (name: string) => {
+    if (names.usesColumn(name)) return true;
+    if (name === 'text') return selectUnrepeated !== undefined;
+    return name === 'line' && inputs[0]?.kind === 'output';
+  };
   const segments = await cacheLines(inputs, { ...context, names: { ...names, usesColumn } });
   const hasRequests = segments.some(({ facts }) => facts.some(({ requestCount }) => requestCount > 0));
   if (names.tables.has('requests')) {

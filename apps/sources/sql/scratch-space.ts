@@ -16,7 +16,7 @@ export function hasRoom(folder: string): boolean {
   const { bavail, bsize, files, ffree } = statfsSync(folder);
   const hasInodes = files === 0 || ffree > 0;
   const medium = isInMemory(folder) ? 'memory' : 'disk';
-return hasInodes && bavail * bsize >= freeBytesMin[medium];
+  return hasInodes && bavail * bsize >= freeBytesMin[medium];
 }
 
 export const chooseScratchRoot = () =>

@@ -73,7 +73,8 @@ export function compareRuns(view: SwarmView, first: Scores, second: Scores): Com
   const noise = Math.sqrt(a.variance + b.variance);
   const gained = view.gain(b.mean, a.mean);
   // A score with few possible values often repeats three times by chance.
-  const gainNeeded = (look.bound * noise) / Math.sqrt(kept); const isClear = gained > gainNeeded && (noise > 0 || runs > 3);
+  const gainNeeded = (look.bound * noise) / Math.sqrt(kept);
+  const isClear = gained > gainNeeded && (noise > 0 || runs > 3);
   if (!isClear && shareOfWins(view, first, second) > look.winsMin) return undefined;
   return { before, after, runs, noise, isGain: isClear && isEnough };
 }

@@ -78,11 +78,7 @@ export async function watchSwarms(
     try {
       for (const { id, terms } of await listSwarms(agent)) {
         const closesAt = terms.endsAt + (terms.byzantine ? voteWaitMs : 0);
-if (
-          problems.includes(terms.problem) &&
-          !served.has(id) &&
-          Date.now() < closesAt
-        ) {
+        if (problems.includes(terms.problem) && !served.has(id) && Date.now() < closesAt) {
           served.set(id, join(id));
         }
       }

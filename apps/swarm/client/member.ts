@@ -95,11 +95,9 @@ export async function takePart<Result>(
     while (Date.now() < endsAt && !view.ends.has('cancelled') && !view.ends.has('target')) {
       const best = view.best(agent.node);
       const reachesTarget = view.gain(best.score, target) >= 0;
-const isTargetConfirmed = reachesTarget &&
-        (best === view.start || !awaitsVerdict(view, best, await swarm.listMembers()));
-if (
-        isTargetConfirmed
-      ) {
+      const isTargetConfirmed =
+        reachesTarget && (best === view.start || !awaitsVerdict(view, best, await swarm.listMembers()));
+      if (isTargetConfirmed) {
         await swarm.write({ kind: 'end', reason: 'target' });
       } else {
         await swarm.changed(signal);

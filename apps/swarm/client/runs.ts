@@ -114,9 +114,7 @@ function createRuns(view: SwarmView, problem: SwarmProblem) {
     if (isOnScale || !mayBeTime(view) || !isFar(view, runs, level)) return score;
     const before = medianOf(runs);
     const haveSameSign = level / before > 0 && score / before > 0 && before !== 0;
-return haveSameSign
-      ? (level * score) / before
-      : level + score - before;
+    return haveSameSign ? (level * score) / before : level + score - before;
   }
 
   function addStart(scores: readonly number[]): void {

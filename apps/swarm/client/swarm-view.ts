@@ -78,8 +78,8 @@ export class SwarmView {
   beats = (score: number, other: number): boolean => {
     const { minGain, minGainShare, target = Number.NaN } = this.terms;
     const isWhole = Number.isInteger(score) && Number.isInteger(other);
-    const gainShare = (minGainShare ?? (isWhole ? 0 : defaultGainShare));
-const least = minGain ?? gainShare * Math.abs(other);
+    const gainShare = minGainShare ?? (isWhole ? 0 : defaultGainShare);
+    const least = minGain ?? gainShare * Math.abs(other);
     const gain = this.gain(score, other);
     // The factor lets 0.3 - 0.2 count as 0.1.
     const isEnough = gain > 0 && gain >= least * (1 - 1e-9);

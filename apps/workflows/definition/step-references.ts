@@ -70,6 +70,6 @@ export function undoOfStep(step: FlowStep): string | undefined {
 
 /** Whether a step has a side effect. Such a step is neither retried nor aborted unless the workflow allows it. */
 export function hasEffect(step: FlowStep): boolean {
-  const hasUndo = (step.kind === 'ask' && step.undo !== undefined);
-return step.does !== undefined || step.kind === 'call' || hasUndo;
+  const hasUndo = step.kind === 'ask' && step.undo !== undefined;
+  return step.does !== undefined || step.kind === 'call' || hasUndo;
 }

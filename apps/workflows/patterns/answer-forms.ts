@@ -45,7 +45,7 @@ export function readNamedLines(output: unknown, names: readonly string[]): Reado
     current = name ?? current;
     if (current !== undefined) {
       const addedText = name ? rest.join(':').trim() : line;
-found.set(current, `${found.get(current) ?? ''}\n${addedText}`.trim());
+      found.set(current, `${found.get(current) ?? ''}\n${addedText}`.trim());
     }
   }
   return found;

@@ -92,7 +92,10 @@ export async function runChatStep(run: StepRun, step: FlowStep<'chat'>) {
       step.word && `When the matter is settled, end with ${step.word}.`,
     ];
     for (let turn = 0; turn < step.rounds * names.length; turn++) {
-      if (step.time !== undefined) { const elapsedMs = (await now(turn)) - (await now(0)); if (elapsedMs >= step.time) return 'its time is up'; }
+      if (step.time !== undefined) {
+        const elapsedMs = (await now(turn)) - (await now(0));
+        if (elapsedMs >= step.time) return 'its time is up';
+      }
       const name = await choosers[step.speaker](`choose.${turn}`);
       if (name === undefined) {
         return step.speaker === 'hand' ? 'nobody raises a hand' : 'the moderator has closed it';

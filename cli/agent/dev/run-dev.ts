@@ -264,11 +264,8 @@ function superviseAgents(
     changed(file: string): void {
       // After a failed load, the missing piece may be any source file.
       const isInWatchedFolder = paths.some((path) => resolve(file, '..') === resolve(path));
-const mayBeNewSource = (languageOf(file) !== undefined &&
-          (hasFailed || isInWatchedFolder));
-const isWanted =
-        sources.has(file) ||
-        mayBeNewSource;
+      const mayBeNewSource = languageOf(file) !== undefined && (hasFailed || isInWatchedFolder);
+      const isWanted = sources.has(file) || mayBeNewSource;
       if (!isWanted) return;
       clearTimeout(timer);
       timer = setTimeout(

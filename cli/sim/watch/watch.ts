@@ -117,7 +117,7 @@ function listSliders({ parameters, sweep }: ScenarioFile, { point, seed }: RunTa
     const named = [parameters[name], ...(sweep[name] ?? [])].filter((value) => typeof value === 'number');
     const largest = Math.max(0, ...named);
     const doubledLargest = largest <= 1 ? Math.min(1, 2 * largest || 1) : 2 * largest;
-const max = Math.max(value, doubledLargest);
+    const max = Math.max(value, doubledLargest);
     const isWhole = largest >= 1 && [...named, value].every(Number.isInteger);
     const step = isWhole ? 1 : Number(`1e${Math.floor(Math.log10(max)) - 2}`);
     return { name, value, min: Math.min(0, value, 2 * Math.min(...named)), max, step };
@@ -141,8 +141,8 @@ async function film(
   const figures = file.metrics.map((name) => {
     const value = readAliased(metrics, name);
     const boundPrefix = censored.includes(name) ? 'at least ' : '';
-const valueText = value === undefined ? 'none' : short(value);
-return `${name} ${boundPrefix}${valueText}`;
+    const valueText = value === undefined ? 'none' : short(value);
+    return `${name} ${boundPrefix}${valueText}`;
   });
   return { type: 'end', isFailed: false, words: `At the end: ${figures.join(', ')}. Checksum ${digest}.` };
 }

@@ -35,7 +35,7 @@ export function createConsider({ agent, signal }: Self, { match, makeBids }: Con
   async function bidFor(runner: SkillRunner, from: Did, goal: string, { context, workMs }: WorkCall) {
     const content = context?.[auctionMark] as TeamContent | undefined;
     const sentFacts = content ? (await fromContent(agent, content, from)).value : {};
-const facts = auctionFacts.parse(sentFacts);
+    const facts = auctionFacts.parse(sentFacts);
     const { inputs, alike, credential, traceparent: trace } = facts;
     if (content && runner.skill.audience !== undefined) await runner.authorize({ from, credential });
 

@@ -107,8 +107,8 @@ function isPart(value: unknown): boolean {
   const part = Object(expand(value as DescribedPart));
   const hasDescription = typeof part.description === 'string' && part.description.trim() !== '';
   // A skill has both fields too.
-  const isDescribedPart = (hasDescription && !('handle' in part));
-return 'input' in part && ('skill' in part || isDescribedPart);
+  const isDescribedPart = hasDescription && !('handle' in part);
+  return 'input' in part && ('skill' in part || isDescribedPart);
 }
 
 async function readPart({ parts }: CoalitionInit, key: string, worker: string, value: unknown) {

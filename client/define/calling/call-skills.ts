@@ -103,8 +103,8 @@ export async function callSkill(
 
   // A description is a text of the user.
   const verb = extras.isSubmitted ? 'submit' : 'call';
-const targetName = typeof skill === 'string' ? 'by description' : skill.name;
-const name = `${verb} ${targetName}`;
+  const targetName = typeof skill === 'string' ? 'by description' : skill.name;
+  const name = `${verb} ${targetName}`;
   const parent = init && readTraceContext(init).traceparent;
   const sharesTrace = (parent ?? scope?.traceparent) === undefined && findParent(undefined) !== undefined;
 

@@ -52,8 +52,8 @@ export interface CollaborateInit {
 
 /** The approximate size of a buffered channel message: its content plus a fixed overhead. */
 function sizeOf(said: ChannelMessage): number {
-  const contentBytes = (said.word === 'data' && said.content !== undefined ? contentCost(said.content) : 0);
-return 64 + contentBytes;
+  const contentBytes = said.word === 'data' && said.content !== undefined ? contentCost(said.content) : 0;
+  return 64 + contentBytes;
 }
 
 /** Time to live of a channel message. */

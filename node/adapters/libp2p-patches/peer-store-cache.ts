@@ -44,7 +44,8 @@ export function cachePeerStore(libp2p: Libp2p, clock: Clock): void {
   const merge = peerStore.merge.bind(peerStore);
   peerStore.merge = async (id, data, options) => {
     const peer = find(id);
-    if (peer !== undefined && contains(peer, data)) return peer; return keep(await merge(id, data, options));
+    if (peer !== undefined && contains(peer, data)) return peer;
+    return keep(await merge(id, data, options));
   };
 }
 

@@ -142,9 +142,9 @@ export async function reserveStorage(
   if (isAsWanted) return info;
   const spare = hasSpare ? findSpareBytes(limits, config.num_replicas) : 0;
   const wanted = Math.min(limits.streamBytesMax, Math.max(2 * neededBytes + spare, 1.25 * state.bytes));
-  const headroom = (hasSpare ? 1.3 : 1);
-const bytesMin = Math.min(wanted, headroom * neededBytes + spare / 2);
-const isShort = config.max_bytes < bytesMin;
+  const headroom = hasSpare ? 1.3 : 1;
+  const bytesMin = Math.min(wanted, headroom * neededBytes + spare / 2);
+  const isShort = config.max_bytes < bytesMin;
   if (!isShort && config.max_bytes <= (isQuiet ? 1.25 : 4) * wanted) return info;
   // NATS deletes messages to meet a lower limit, so the limit stays above the stream with the writes in flight.
   const least = isShort && !isUnlimited ? config.max_bytes : state.bytes + spareBytes.least;

@@ -142,8 +142,8 @@ export class NatsWorkStore implements WorkStore {
   append({ index, head, entry }: StoredEntry, padding: Padding = { count: 0, head }) {
     return this.#connection.use(async (session) => {
       const first = index - padding.count;
-      const mayBeMissing = (first === 1 || this.#isRejected);
-const isMissing = mayBeMissing && !(await this.#describe(session.manager));
+      const mayBeMissing = first === 1 || this.#isRejected;
+      const isMissing = mayBeMissing && !(await this.#describe(session.manager));
       if (isMissing && first === 1) await this.#create(session.manager);
       const mark = head.hasPartitions ? formatMark : '';
       if (padding.count === 0) {

@@ -201,18 +201,9 @@ function matchAround(
 /** A fast equivalent of the `machine` schema. If it returns false, the schema runs and produces the error message. */
 function isMachinePacket(object: JsonObject): boolean {
   const { packet, machine: name, body } = object;
-  const hasValidName = typeof name === 'string' &&
-    name.length > 0 &&
-    name.length <= limits.nameLengthMax;
-const hasObjectBody = typeof body === 'object' &&
-    body !== null &&
-    !Array.isArray(body);
-return (
-    packet === 'machine' &&
-    hasValidName &&
-    hasObjectBody &&
-    Object.keys(object).length === 3
-  );
+  const hasValidName = typeof name === 'string' && name.length > 0 && name.length <= limits.nameLengthMax;
+  const hasObjectBody = typeof body === 'object' && body !== null && !Array.isArray(body);
+  return packet === 'machine' && hasValidName && hasObjectBody && Object.keys(object).length === 3;
 }
 
 /** Applies the JSON limits to each envelope or body separately, so that one packet can hold many envelopes. */

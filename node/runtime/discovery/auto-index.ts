@@ -87,9 +87,7 @@ export class AutoIndex {
     // A node must first have had time to receive everybody's heartbeat.
     const isTooLarge = size >= 1 && ageMs >= leaseIntervals * beaconIntervalMs(nodeCount);
     const staysLarge = size >= 1 / 4 || ageMs < settleMs;
-const isWanted = this.isLarge
-      ? staysLarge
-      : isTooLarge || (this.isDhtNeeded(atMs) && size >= 1 / 2);
+    const isWanted = this.isLarge ? staysLarge : isTooLarge || (this.isDhtNeeded(atMs) && size >= 1 / 2);
     const isLarge = isWanted && !isGossipNeeded;
     if (isLarge === this.isLarge) return;
     this.isLarge = isLarge;

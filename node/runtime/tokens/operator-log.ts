@@ -60,7 +60,8 @@ export class OperatorLog {
     const { node, isOperator, at, signer, sig, mesh } = record;
     const known = this.#latest(node);
     // The signature breaks a tie, so that all nodes keep the same record.
-    const losesTie = at === known?.at && sig <= known.sig; const isOutdated = known !== undefined && (at < known.at || losesTie);
+    const losesTie = at === known?.at && sig <= known.sig;
+    const isOutdated = known !== undefined && (at < known.at || losesTie);
     if (isOutdated) return accept(undefined);
     if (mesh !== this.#core.mesh || !this.has(signer)) {
       return refuse(

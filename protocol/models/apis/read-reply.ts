@@ -97,7 +97,8 @@ export function answerOf({ calls, text }: Completion): string {
   const called = [...calls.values()]
     .map(({ name, input }) => ({ name, arguments: parseJson(input || '{}') ?? input }))
     .sort((a, b) => compareText(a.name, b.name));
-  if (called.length === 0) return text; return JSON.stringify(called.length === 1 ? called[0] : called);
+  if (called.length === 0) return text;
+  return JSON.stringify(called.length === 1 ? called[0] : called);
 }
 
 /** Says why a reply that has not failed is still no answer. Asking again would not help. */

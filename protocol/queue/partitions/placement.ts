@@ -47,7 +47,8 @@ export function balance(partitions: readonly Placed[], nodes: readonly NodeId[])
       const from = findMost(counts);
       const to = findLeast(counts);
       const gap = counts.get(from)! - counts.get(to)!;
-      const isBalanced = gap === 0 || (gap === 1 && totals.get(from)! - totals.get(to)! < 2); if (isBalanced) continue;
+      const isBalanced = gap === 0 || (gap === 1 && totals.get(from)! - totals.get(to)! < 2);
+      if (isBalanced) continue;
       own.findLast(({ node }) => node === from)!.node = to;
       count(counts, from, -1);
       count(counts, to, 1);

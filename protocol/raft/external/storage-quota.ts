@@ -74,7 +74,7 @@ export class StorageQuota {
     const marginBytes = this.#marginBytes;
     // Cancelling a task takes about a third of the storage that finishing it takes.
     const dueBytes = this.owedBytes / (need === 'add' ? 1 : 3);
-const liveBytes = this.rowBytes + rowBytes + dueBytes;
+    const liveBytes = this.rowBytes + rowBytes + dueBytes;
     if (need !== 'other' && liveBytes > shares[need] * (this.bytesMax - marginBytes)) {
       if (this.#tick - this.#askedAtTick < retryTicks) return 'full';
       this.wantsQuota = true;

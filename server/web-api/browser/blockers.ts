@@ -32,7 +32,9 @@ export function findHoldUps(view: JobView, entries: readonly Envelope[], nowMs: 
   const missing = (free.length > 0 ? free : open).flatMap(({ id, text }) => {
     const holder = holderOf(view, id, nowMs);
     // The requester sends heartbeats on behalf of an agent that it hired.
-    const isLeftToProviders = holder === undefined || holder === view.asker; const providersMax = id === teamAnswer.id ? 1 : undefined; const makers = isLeftToProviders ? (view.providers.get(id) ?? []).slice(0, providersMax) : [holder];
+    const isLeftToProviders = holder === undefined || holder === view.asker;
+    const providersMax = id === teamAnswer.id ? 1 : undefined;
+    const makers = isLeftToProviders ? (view.providers.get(id) ?? []).slice(0, providersMax) : [holder];
     return makers.map((agent) => ({
       agent,
       why: `has not delivered “${text}”`,

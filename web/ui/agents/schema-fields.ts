@@ -86,9 +86,9 @@ function drawParts({ name, label, kind, blank, text, options, fields, schema }: 
 function drawControl({ name, path, kind, blank, text, options, schema }: Field, onType: OnType) {
   const placeholder = toText(schema.default ?? undefined) ?? (schema.format as string | undefined);
   // An empty text or list is a value too, unless the schema forbids it.
-  const isWholeInputText = (kind === 'text' && path.length === 0);
-const allowsNoLines = (kind === 'lines' && !schema.minItems);
-const mayBeEmpty = isWholeInputText || allowsNoLines;
+  const isWholeInputText = kind === 'text' && path.length === 0;
+  const allowsNoLines = kind === 'lines' && !schema.minItems;
+  const mayBeEmpty = isWholeInputText || allowsNoLines;
   const common = {
     value: text,
     required: blank === 'required' && !mayBeEmpty,

@@ -33,9 +33,6 @@ export function Excerpt({ text, files }: { readonly text: string; readonly files
   const [isWhole, setWhole] = useState(false);
   const brief = files ? briefOf(text) : shortly(text, briefChars);
   const shownText = isWhole && files ? h(Prose, { text, files }) : div('said', isWhole ? text : brief);
-const toggle = brief !== text && button(isWhole ? 'Less' : 'Read all', () => setWhole(!isWhole), 'slight');
-return [
-    shownText,
-    toggle,
-  ];
+  const toggle = brief !== text && button(isWhole ? 'Less' : 'Read all', () => setWhole(!isWhole), 'slight');
+  return [shownText, toggle];
 }

@@ -90,6 +90,6 @@ export function CopyButton({ text, html, words = 'Copy' }: CopyProps) {
     if (document.execCommand('copy')) confirm();
   }
   const iconName = isCopied ? 'check' : 'copy';
-const buttonLabel = isCopied ? 'Copied' : words;
-return iconButton(iconName, buttonLabel, copy);
+  const buttonLabel = isCopied ? 'Copied' : words;
+  return iconButton(iconName, buttonLabel, copy);
 }

@@ -133,14 +133,6 @@ function drawQuestion(
     labelled(options.length === 0 ? 'Reason (optional)' : 'Reason, if you deny', { name: 'reason', rows: 1 }),
   );
   const tone = isEnded ? 'plain' : 'warning';
-const cardTitle = isEnded ? 'Approval closed' : 'Approval wanted';
-return div(
-    { key: id },
-    tonedCard(
-      tone,
-      cardTitle,
-      para('said', question),
-      form,
-    ),
-  );
+  const cardTitle = isEnded ? 'Approval closed' : 'Approval wanted';
+  return div({ key: id }, tonedCard(tone, cardTitle, para('said', question), form));
 }

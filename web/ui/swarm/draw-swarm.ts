@@ -127,13 +127,12 @@ export function drawTour(tour: NonNullable<ShownSwarm['tour']>, width: number) {
   const [left, right] = rangeOf(tour.map(([x]) => x));
   const [top, bottom] = rangeOf(tour.map(([, y]) => y));
   const scaleX = (width - 10) / (right - left || 1);
-const scaleY = (height - 10) / (bottom - top || 1);
-const scale = Math.min(scaleX, scaleY);
+  const scaleY = (height - 10) / (bottom - top || 1);
+  const scale = Math.min(scaleX, scaleY);
   const middleX = (left + right) / 2;
-const middleY = (top + bottom) / 2;
-const points = tour.map(
-    ([x, y]) =>
-      `${width / 2 + (x - middleX) * scale} ${height / 2 + (y - middleY) * scale}`,
+  const middleY = (top + bottom) / 2;
+  const points = tour.map(
+    ([x, y]) => `${width / 2 + (x - middleX) * scale} ${height / 2 + (y - middleY) * scale}`,
   );
   return picture(
     'The tour',

@@ -9,7 +9,12 @@ export function isStated(fact: Fact, known: readonly Fact[], hasOwnWords = true)
   const equal = numbers.filter((stated) => isSameAmount(fact, stated));
   // Beside "45 days", the 45 of "line 45" does not support "45 months".
   const isContradicted = fact.units !== undefined && findNamesakes(fact, numbers).some(({ units }) => units);
-  const supports = (stated: Fact) => { if (!hasSameSign(fact, stated, hasOwnWords)) return false; const hasSamePer = fact.per === undefined || stated.per === undefined || isSameUnit(fact.per, stated.per); const hasUnitContext = stated.units !== undefined || stated.isInTable === true; return hasSamePer && (hasUnitContext || !isContradicted); };
+  const supports = (stated: Fact) => {
+    if (!hasSameSign(fact, stated, hasOwnWords)) return false;
+    const hasSamePer = fact.per === undefined || stated.per === undefined || isSameUnit(fact.per, stated.per);
+    const hasUnitContext = stated.units !== undefined || stated.isInTable === true;
+    return hasSamePer && (hasUnitContext || !isContradicted);
+  };
   if (equal.some(supports)) return true;
   if (fact.form !== 'word' || equal.length > 0) return false;
   // An answer also counts things in words ("two sources"), and a source may write "a month".
@@ -34,8 +39,7 @@ export function applyHeader(stated: Fact, claimed: Fact): Fact {
   if (!isSameUnit(units, claimed.units) && !isRivalUnit(units, claimed.units)) return stated;
   // A table in millions gives amounts per share as they are, with cents.
   const keepsOwnScale = (scale === 1 && isMoney(claimed)) || /[.,]\d\d$/.test(text);
-const scales =
-    keepsOwnScale ? (stated.scales ?? [1]) : [scale];
+  const scales = keepsOwnScale ? (stated.scales ?? [1]) : [scale];
   return { ...stated, units, code, scales, phrase: `${stated.phrase} under “${header.text}”` };
 }
 
@@ -160,8 +164,8 @@ export function isValueOf(
       if (error <= 1e-12 * value) return true;
       const decimals = reading.split('.')[1]?.length ?? 0;
       const digits = reading.replace(/^[0.]+|\./g, '').length;
-      const digitsNeeded = (decimals > 0 || scale > 1 ? Math.min(2, digitsMin) : digitsMin);
-const isPrecise = digits >= digitsNeeded;
+      const digitsNeeded = decimals > 0 || scale > 1 ? Math.min(2, digitsMin) : digitsMin;
+      const isPrecise = digits >= digitsNeeded;
       // "About 230,000"
       const zeros = decimals === 0 && value >= 10_000 ? /0*$/.exec(reading)![0].length : 0;
       const errorMax = zeros > 0 ? Math.min(0.5 * 10 ** zeros, 0.002 * value) : 0.5 * 10 ** -decimals;

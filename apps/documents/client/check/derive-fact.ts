@@ -317,7 +317,7 @@ function deriveDate(fact: Fact, dates: readonly Fact[], numbers: readonly Fact[]
         for (const sign of kind === 'hours' || kind === 'months' ? [1, -1] : []) {
           const amount = sign * Number(duration.readings[0]) * factor;
           const startDays = listDays(date, dates, isMonth ? 1 : undefined);
-const ends = startDays.map((ms) =>
+          const ends = startDays.map((ms) =>
             kind === 'hours' ? ms + (amount * dayMs) / 24 : addMonths(ms, amount),
           );
           const mayEndDayBefore = kind === 'months' && !date.readings[0]?.endsWith('*');

@@ -213,9 +213,9 @@ function findHeaders(text: string): ReadonlyMap<number, Header | undefined> {
       const mayBeCaption = !isRow || (columns === labels && at === 0);
       if (mayBeCaption && (labels[at]?.scale ?? 1) > 1) caption = labels[at];
       for (const number of cell[0].matchAll(numberPattern)) {
-        const columnHeader = (columns && (labels[0] ?? columns[at]));
-const numberOffset = index + cell.index + number.index;
-headers.set(numberOffset, columnHeader ?? caption);
+        const columnHeader = columns && (labels[0] ?? columns[at]);
+        const numberOffset = index + cell.index + number.index;
+        headers.set(numberOffset, columnHeader ?? caption);
       }
     }
   }

@@ -70,11 +70,8 @@ export function findDerived(
         const hasProse = () => /\p{L}{4}.* \p{L}{4}/u.test(claim);
         const looksCalculated = () =>
           amounts.length === 2 || hasOwnWords || claimed.length > 1 || !hasProse();
-        const isLateWithoutNamesake = isLateRound &&
-          findNamesakes(fact, stated).length === 0;
-const mayHide =
-          isLateWithoutNamesake &&
-          (isPrecise || (!isCopy && looksCalculated()));
+        const isLateWithoutNamesake = isLateRound && findNamesakes(fact, stated).length === 0;
+        const mayHide = isLateWithoutNamesake && (isPrecise || (!isCopy && looksCalculated()));
         // The operands may be copied from a table in thousands, without its scale.
         const scales = [...new Set(stated.flatMap((fact) => (fact.scales?.includes(1) ? fact.scales : [])))];
         const scaled = {

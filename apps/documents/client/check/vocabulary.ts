@@ -130,7 +130,7 @@ export function findUnit(written: string) {
   const word = fold(written);
   const stem = words.get(word.replace(/(?<=e)[ns]$/, ''));
   const isGermanStem = stem?.locales.has('de') && !stem.locales.has('en');
-return words.get(word) ?? (isGermanStem ? stem : undefined);
+  return words.get(word) ?? (isGermanStem ? stem : undefined);
 }
 
 const loadCodes = once(() => new Set(Intl.supportedValuesOf('currency')));
@@ -162,8 +162,8 @@ const loadScales = once(() => {
 export function findScale(written: string): number | undefined {
   const scales = loadScales();
   const word = fold(written);
-  const asSingular = (word.length > 5 ? scales.get(word.replace(/s$/, '')) : undefined);
-return scales.get(word) ?? asSingular;
+  const asSingular = word.length > 5 ? scales.get(word.replace(/s$/, '')) : undefined;
+  return scales.get(word) ?? asSingular;
 }
 
 const loadNumbers = once(() => {

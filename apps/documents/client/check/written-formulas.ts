@@ -45,9 +45,9 @@ function evaluate(tokens: string[], numbers: readonly Fact[], reading: number): 
   for (let operator: string | undefined = '+'; operator && operator !== ')'; operator = tokens.shift()) {
     const token = tokens.shift();
     const { readings, scales, sign, units } = numbers[Number(token)] ?? {};
-    const signFactor = (sign === '-' ? -1 : 1);
-const percentFactor = (units?.[0]?.kind === '%' ? 0.01 : 1);
-const factor = (scales?.[0] ?? 1) * signFactor * percentFactor;
+    const signFactor = sign === '-' ? -1 : 1;
+    const percentFactor = units?.[0]?.kind === '%' ? 0.01 : 1;
+    const factor = (scales?.[0] ?? 1) * signFactor * percentFactor;
     const value = token === '(' ? evaluate(tokens, numbers, reading) : Number(readings?.at(reading)) * factor;
     if ('×x*'.includes(operator)) product *= value;
     else if ('÷/'.includes(operator)) product /= value;

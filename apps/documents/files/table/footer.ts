@@ -29,8 +29,8 @@ export function findFooter(columns: readonly Column[], totals: ReadonlySet<numbe
   const lacksKeys = (first: number) =>
     last.every((row) => row < first || totals.has(row) || keys[row] === '');
   const sumAt = last.find((row) => amounts.some((values) => isSumAbove(values, row, totals)));
-  const firstKeylessRow = (blankAt >= from && lacksKeys(blankAt) ? blankAt : keys.length);
-const first = sumAt ?? firstKeylessRow;
+  const firstKeylessRow = blankAt >= from && lacksKeys(blankAt) ? blankAt : keys.length;
+  const first = sumAt ?? firstKeylessRow;
   return {
     rows: last.filter((row) => row >= first && !totals.has(row) && amounts.some((values) => values[row])),
     isSure: sumAt !== undefined && blankAt >= sumAt && lacksKeys(sumAt),

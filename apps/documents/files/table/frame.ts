@@ -143,7 +143,12 @@ function skipAbove(
 ): number {
   let first = 0;
   // `#1001` may be the id of the first row.
-  const isRow = (record: Row) => { const isFullWidth = width > 1 && record.length === width; if (!isFullWidth) return false; const startsWithId = /^#\d/.test(record[0]!); return startsWithId || (isDataLike(record, kinds) && hasQuantity(record, kinds)); };
+  const isRow = (record: Row) => {
+    const isFullWidth = width > 1 && record.length === width;
+    if (!isFullWidth) return false;
+    const startsWithId = /^#\d/.test(record[0]!);
+    return startsWithId || (isDataLike(record, kinds) && hasQuantity(record, kinds));
+  };
   const isHeader = (at: number) =>
     width > 1 &&
     records[at]!.length === width &&

@@ -47,9 +47,9 @@ export function nameColumns(
     // `Sales` above two columns, `home` and `abroad` below it.
     last = own || (unit === '' ? '' : last);
     const told = isRepeated ? `${group}: ${own}` : last || (groups?.[index] ?? '').trim();
-    const columnLabel = (told === '' ? `column ${index + 1}` : shorten(told));
-const unitSuffix = (unit === '' ? '' : ` (${unit})`);
-const base = columnLabel + unitSuffix;
+    const columnLabel = told === '' ? `column ${index + 1}` : shorten(told);
+    const unitSuffix = unit === '' ? '' : ` (${unit})`;
+    const base = columnLabel + unitSuffix;
     const times = (seen.get(base) ?? 0) + 1;
     seen.set(base, times);
     if (times > 1) doubled.add(base);

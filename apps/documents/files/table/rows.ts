@@ -114,7 +114,8 @@ export function keepRows(records: readonly Row[], init: RowsInit): Rows {
 function findNextTable(records: readonly Row[], at: number, { frame, hidden }: RowsInit): number | undefined {
   const isBlank = (index: number) => countFilled(records[index] ?? []) === 0 && !hidden?.has(index);
   if (!isBlank(at - 1) || isBlank(at)) return undefined;
-  const isTitle = countFilled(records[at]!) === 1 && !hasQuantity(records[at]!, frame.kinds); const names = records[isTitle ? at + 1 : at] ?? [];
+  const isTitle = countFilled(records[at]!) === 1 && !hasQuantity(records[at]!, frame.kinds);
+  const names = records[isTitle ? at + 1 : at] ?? [];
   return areNames(names, frame.kinds) && names.join('\0') !== frame.header?.join('\0') ? at : undefined;
 }
 

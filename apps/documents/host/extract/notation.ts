@@ -11,8 +11,8 @@ export function writeScript(text: string, script: Script | undefined): string {
   const mapped = Array.from(text, (character) => scripts[script][plain.indexOf(character)]);
   if (!mapped.includes(undefined)) return mapped.join('');
   const isBracketed = /^\s*\[.*\]\s*$/.test(text);
-const scriptSign = script === 'super' ? '^' : '_';
-return isBracketed ? text : `${scriptSign}(${text.trim()})`;
+  const scriptSign = script === 'super' ? '^' : '_';
+  return isBracketed ? text : `${scriptSign}(${text.trim()})`;
 }
 
 /** Symbol fonts draw signs such as − and ☒ for the codes of ordinary letters, or for those codes plus 0xF000. */

@@ -70,7 +70,7 @@ export function readHtml(markup: string, reading: Reading, kind: 'html' | 'xhtml
     const step = 'reversed' in attributes ? -1 : 1;
     const count = children.filter((child) => typeof child !== 'string' && child.name === 'li').length;
     const defaultStart = step < 0 ? count : 1;
-let number = Number.parseInt(attributes.start ?? `${defaultStart}`, 10) || 0;
+    let number = Number.parseInt(attributes.start ?? `${defaultStart}`, 10) || 0;
     for (const child of children) {
       if (typeof child !== 'string' && child.name === 'li') {
         flow.flush();

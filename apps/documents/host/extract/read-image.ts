@@ -89,8 +89,8 @@ function turnUpright(lines: readonly Word[][]): Word[][] {
       const width = isSideways ? word.height : word.width;
       const height = isSideways ? word.width : word.height;
       const turnedX = x * cos + y * sin;
-const turnedY = y * cos - x * sin;
-return { ...word, width, height, x: turnedX - width / 2, y: turnedY - height / 2 };
+      const turnedY = y * cos - x * sin;
+      return { ...word, width, height, x: turnedX - width / 2, y: turnedY - height / 2 };
     }),
   );
 }
@@ -101,8 +101,8 @@ function placeWords(lines: readonly Word[][]): Fragment[] {
   const usual = median(lines.map(heightOf));
   return lines.flatMap((line) => {
     // The height of a word depends on its letters, so only clearly larger lines get a size of their own.
-    const lineHeight = (heightOf(line) > 1.5 * usual ? heightOf(line) : usual);
-const size = 1.3 * lineHeight;
+    const lineHeight = heightOf(line) > 1.5 * usual ? heightOf(line) : usual;
+    const size = 1.3 * lineHeight;
     const y = median(line.map((word) => word.y + word.height / 2));
     return line.map(({ text, x, width }) => ({
       text: /[\u0590-\u08ff\u3000-\u9fff]$/.test(text) ? text : `${text} `,

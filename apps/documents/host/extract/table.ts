@@ -136,7 +136,11 @@ function arrangeSection(rows: readonly GridRow[]): Block[] {
   const isGroupRow = (row: GridRow) =>
     [...(row.spanned ?? [])].some((at) => at > firstFilled(row)) &&
     (countFilled(row) > 1 || firstFilled(row) > left);
-  const isTitle = (row: GridRow, at: number) => { const isSparse = counts[at]! <= width / 2; const isLoneCell = counts[at] === 1 && width > 2; return !isGroupRow(row) && isSparse && (firstFilled(row) === left || isLoneCell); };
+  const isTitle = (row: GridRow, at: number) => {
+    const isSparse = counts[at]! <= width / 2;
+    const isLoneCell = counts[at] === 1 && width > 2;
+    return !isGroupRow(row) && isSparse && (firstFilled(row) === left || isLoneCell);
+  };
   const found = rows.slice(0, titleRowsMax + 1).findIndex((row, at) => !isTitle(row, at));
   // A sparse row of names is followed by values. A title is followed by names.
   const start =

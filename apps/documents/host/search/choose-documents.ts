@@ -36,12 +36,9 @@ export function chooseDocuments(index: PassageIndex, terms: readonly Term[], sco
   const sumOf = (used: readonly Match[], document: number, passage?: Stemmed) =>
     used.reduce((sum, { term, found, strongest }) => {
       const mention = passage !== undefined && hasTerm(passage, term) ? documentFit.ofMention(term.word) : 0;
-      const termWeight = (isMarked(term) ? 1 : ordinaryWeight);
-const relativeStrength = (found.get(document) ?? 0) / strongest;
-return (
-        sum +
-        termWeight * Math.max(relativeStrength, mention)
-      );
+      const termWeight = isMarked(term) ? 1 : ordinaryWeight;
+      const relativeStrength = (found.get(document) ?? 0) / strongest;
+      return sum + termWeight * Math.max(relativeStrength, mention);
     }, 0);
   const ranked = [...new Set(matches.flatMap(({ found }) => [...found.keys()]))]
     .map((id) => ({ id, date: dates.get(id)!, sum: sumOf(matches, id) }))

@@ -96,13 +96,10 @@ export async function searchReferences(
       const { byKey, byTitle } = measureNaming(passages);
       const atStart = measureNaming(passages.toSorted((a, b) => a.id - b.id).slice(0, 1));
       // An amendment names its subject first. A handbook names many documents, each in the section on that topic.
-      const lacksKeyAtStart = (atStart.byKey < byKey || byKey === 0);
-const lacksTitleAtStart = (atStart.byTitle < byTitle || byTitle < 0.95);
-const isInPassing =
-        passages.length > 2 &&
-        byKey <= certainties.title &&
-        lacksKeyAtStart &&
-        lacksTitleAtStart;
+      const lacksKeyAtStart = atStart.byKey < byKey || byKey === 0;
+      const lacksTitleAtStart = atStart.byTitle < byTitle || byTitle < 0.95;
+      const isInPassing =
+        passages.length > 2 && byKey <= certainties.title && lacksKeyAtStart && lacksTitleAtStart;
       const matches = passages.map((candidate) => ({
         candidate,
         topic: scoreMatch(index, candidate, terms, vector),

@@ -64,12 +64,9 @@ export function findGrandTotal(columns: readonly Column[], rowCount: number): Gr
       const { chance: ofAmounts, rest, partCount } = rate(led);
       const chance = ofAmounts * (series.kind === 'rows' ? rateMeans(led, series.slices) : 1);
       const hasManyParts = partCount >= many;
-      const restLimit = (hasManyParts ? restMax.ofMany : restMax.ofFew);
-const hasEnoughEvidence = (led.length >= many || (hasManyParts && series.kind === 'rows'));
-const outweighs =
-        ledShare >= 0.9 &&
-        rest < restLimit &&
-        hasEnoughEvidence;
+      const restLimit = hasManyParts ? restMax.ofMany : restMax.ofFew;
+      const hasEnoughEvidence = led.length >= many || (hasManyParts && series.kind === 'rows');
+      const outweighs = ledShare >= 0.9 && rest < restLimit && hasEnoughEvidence;
       if ((chance < chanceMax || outweighs) && chance < (best?.chance ?? Infinity)) {
         best = { row: led[0]!.rowOf(top), share: 1 / (1 + rest), chance };
       }

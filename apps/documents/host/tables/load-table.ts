@@ -157,9 +157,8 @@ export function nameColumns({ columns, isSheet, hasHeader }: OpenTable): readonl
   const taken = new Set<string>();
   return columns.map(({ column, at }) => {
     const isUnnamed = column.name === `column ${at + 1}`;
-const columnNumber = isSheet || !hasHeader ? at + 1 : at;
-const base =
-      isUnnamed ? `column${columnNumber}` : column.name;
+    const columnNumber = isSheet || !hasHeader ? at + 1 : at;
+    const base = isUnnamed ? `column${columnNumber}` : column.name;
     let name = base;
     for (let count = 1; taken.has(name.toLowerCase()); count += 1) name = `${base}_${count}`;
     taken.add(name.toLowerCase());

@@ -74,7 +74,10 @@ function findSections(
       filledAt(at - 1) === 0 ||
       totalPlaces.has(at - 1) ||
       columns.length >= wideColumnsMin;
-    const isLoneLabel = filledAt(at) === 1 && /\p{L}{2}/u.test(labelOf(records[at]!)); if (!isLoneLabel) return false; const cellsBelow = filledAt(at + 1) || filledAt(at + 2); return cellsBelow > 1 && startsSection();
+    const isLoneLabel = filledAt(at) === 1 && /\p{L}{2}/u.test(labelOf(records[at]!));
+    if (!isLoneLabel) return false;
+    const cellsBelow = filledAt(at + 1) || filledAt(at + 2);
+    return cellsBelow > 1 && startsSection();
   };
   const amount = columns.find(({ column }) => column.type === 'number');
   const { form, values } = amount?.column ?? {};

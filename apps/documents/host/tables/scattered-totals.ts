@@ -87,14 +87,14 @@ function listSumsOfRest(columns: readonly Amounts[]): readonly Candidate[] {
   if (values.length < 3 || !isPlausible) return [];
   const [total, ...rest] = sortRows(values) as [number, ...number[]];
   return [undefined, ...rest.slice(0, limits.omitted)].flatMap((omitted) => {
-    const omittedValue = (omitted === undefined ? 0 : values[omitted]!);
-const ratio = (all - largest - omittedValue) / largest;
+    const omittedValue = omitted === undefined ? 0 : values[omitted]!;
+    const ratio = (all - largest - omittedValue) / largest;
     const levels = Math.round(ratio);
     if (levels < 1 || Math.abs(ratio / levels - 1) > gapMax) return [];
     const sum = { total, parts: rest.filter((row) => row !== omitted), levels };
-    const omissionCount = (omitted === undefined ? 1 : limits.omitted);
-const levelCount = (levels === 1 ? 1 : limits.levels);
-const triedCount = omissionCount * levelCount;
+    const omissionCount = omitted === undefined ? 1 : limits.omitted;
+    const levelCount = levels === 1 ? 1 : limits.levels;
+    const triedCount = omissionCount * levelCount;
     return { ...sum, chance: triedCount * estimateChance(columns, sum) };
   });
 }
@@ -168,7 +168,7 @@ function findNearest(values: Float64Array, order: readonly number[], from: numbe
 function gapOf(values: Float64Array, { total, parts, levels }: Sum): number {
   const sum = parts.reduce((all, part) => all + values[part]!, 0);
   const relativeGap = Math.abs(sum / levels / values[total]! - 1);
-return relativeGap || (values[total] === 0 ? Infinity : 0);
+  return relativeGap || (values[total] === 0 ? Infinity : 0);
 }
 
 /**

@@ -108,11 +108,8 @@ export async function followClues<One extends Holder>(
     ]);
     for (const at of clues.length === 0 ? [0] : clues.keys()) {
       const clueScores = scores.map((own) => own[at] ?? 0);
-const clueIndex = clues.length === 0 ? undefined : from + at;
-recruit(
-        clueScores,
-        clueIndex,
-      );
+      const clueIndex = clues.length === 0 ? undefined : from + at;
+      recruit(clueScores, clueIndex);
     }
     for (const found of passages) add([found], found.clue, strengths[found.clue!]!);
   }

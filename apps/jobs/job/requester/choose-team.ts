@@ -145,7 +145,9 @@ export async function chooseTeam(
     bid.fit >= fitMin ||
     bid.knowledge >= fitMin ||
     (bid.provides !== undefined && parts.some(({ requires }) => requires.length > 0));
-  const askedBidders = isWhole || running ? [] : bidders; const allBids = await listBids(agent, init, askedBidders); const wanted = allBids.filter(isWanted);
+  const askedBidders = isWhole || running ? [] : bidders;
+  const allBids = await listBids(agent, init, askedBidders);
+  const wanted = allBids.filter(isWanted);
   const { ranked, voting = running?.team?.voting } = await rankBids(agent, init, wanted, bidders);
   const isOpenChoice = (init.only ?? init.each ?? init.vote) === undefined;
   const count = isOpenChoice ? shortlistCount : teamSizeMax;

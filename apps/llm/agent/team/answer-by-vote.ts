@@ -48,7 +48,7 @@ export async function answerByVote(member: Member, { tasks }: TeamPlan, signal: 
 
   const { files } = member.job.space.view();
   const exceedsWindow = files.length > 0 && !(await fitsWindow(member, await describeAttachments(member)));
-if (exceedsWindow) {
+  if (exceedsWindow) {
     gaps.push(gap('Reading all of the files', 'they exceed the context window'));
   }
   if (replies.some((reply) => extractFiles(reply).hasCode)) limits.push(notRun);

@@ -93,7 +93,7 @@ export async function checkDraft(member: Member, draft: string, material: Materi
   // Without tools, an agent's instructions or own tools may be where its answer comes from.
   const { instructions = '', tools = [] } = member.init;
   const hasNoMaterial = sources.length + instructions.length + tools.length === 0;
-const isOwnKnowledge = needsCitations
+  const isOwnKnowledge = needsCitations
     ? mayCite && listCitations(text).length === 0 && (research !== undefined || isUnmatched)
     : isChecked && isUnmatched && hasNoMaterial;
   const isGeneral = !isEcho && (lines.isGeneral || (hasNoMatch && isOwnKnowledge));
@@ -134,7 +134,8 @@ const isOwnKnowledge = needsCitations
   const isUncitedGuess = needsCitations ? background.length === 0 : isRephrased;
   // The calls show whether a step has run, and a result such as a booking's id has few words.
   // A small LLM puts citations under any text.
-const isGuess = cited.length > 0 ? isSmall && isRephrased : isUncitedGuess; const isUngrounded = isFromDocuments && plan?.steps === undefined && (isEcho || isGuess);
+  const isGuess = cited.length > 0 ? isSmall && isRephrased : isUncitedGuess;
+  const isUngrounded = isFromDocuments && plan?.steps === undefined && (isEcho || isGuess);
   const uncitedCount =
     isFromDocuments && needsCitations ? countUncited(text, { sources: texts, background: asked }) : 0;
   const unsourcedOperands =

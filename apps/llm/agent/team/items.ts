@@ -57,8 +57,8 @@ export function chooseItem(
   const best = runs.filter(({ length }) => length === longest);
   const run = best[Math.floor(place * best.length)];
   if (run === undefined) return undefined;
-  const shareOfRun = (previous === undefined ? place : 0.4 + 0.3 * place);
-return run.start + Math.floor(run.length * shareOfRun);
+  const shareOfRun = previous === undefined ? place : 0.4 + 0.3 * place;
+  return run.start + Math.floor(run.length * shareOfRun);
 }
 
 /** Works on the items of the attached files, if the plan has any. */

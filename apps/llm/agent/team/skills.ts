@@ -79,7 +79,8 @@ async function findFitting(member: Member): Promise<readonly FoundTool[]> {
   const { each, vote, voting, isFrugal } = teamOf(member);
   const hasOtherMethod = (each ?? vote ?? voting ?? isFrugal) !== undefined;
   if (hasOtherMethod) return [];
-  const mayUseSkills = (await canCallSkills(member)) && (await mayNeedSkills(member)); if (!mayUseSkills) return [];
+  const mayUseSkills = (await canCallSkills(member)) && (await mayNeedSkills(member));
+  if (!mayUseSkills) return [];
 
   const { goal } = member.job.space.view();
   const texts = [goal, ...listClauses(goal)];

@@ -161,8 +161,8 @@ async function contract(member: Member, order: Order, signal: AbortSignal): Prom
     const isStandIn = candidates.includes(self) && task.agent !== self;
     if (round > 0 && isStandIn) return void (await award(self).then(() => doSubtask(member, order)));
     // Only a subtask that other subtasks depend on is worth waiting for a restart.
-    const hasWaitedEnough = (round > 1 && Date.now() > untilMs);
-const isOver = round > 0 && (order.kind !== 'split' || hasWaitedEnough);
+    const hasWaitedEnough = round > 1 && Date.now() > untilMs;
+    const isOver = round > 0 && (order.kind !== 'split' || hasWaitedEnough);
     if (to.length === 0 && isStandIn) continue;
     if (to.length === 0 || isOver) {
       if (reasons().some((reason) => reason.isOutOfBudget)) throw new BudgetUsedUp();
@@ -214,8 +214,8 @@ async function makeResult(member: Member, order: Order): Promise<string> {
     await untilSpace(member, job.signal, () =>
       order.task.after.every((dependency) => findResult(member, dependency)),
     );
-    const quotedNotes = (await quoteNotes(member, order));
-const text = quotedNotes ?? (await writeResult(member, order));
+    const quotedNotes = await quoteNotes(member, order);
+    const text = quotedNotes ?? (await writeResult(member, order));
     const refusal = lineAfter(signalWords.cannot, text);
     if (refusal !== undefined) throw new Error(`says that it cannot do it: ${refusal}`);
     const references = order.task.after.flatMap((dependency) => findResult(member, dependency)?.id ?? []);

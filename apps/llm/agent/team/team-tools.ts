@@ -38,8 +38,8 @@ export function listTeamTools(
 ): readonly AgentTool[] {
   const { plan, bids } = teamOf(member);
   const isPlanned = plan?.by === 'model' && (plan.action === 'split' || plan.action === 'gather');
-  const isResearcherInTeam = (role === 'researcher' && bids.length > 1);
-const mayInvolve = depth < depthMax && (isPlanned || isResearcherInTeam);
+  const isResearcherInTeam = role === 'researcher' && bids.length > 1;
+  const mayInvolve = depth < depthMax && (isPlanned || isResearcherInTeam);
   return [
     ...(mayInvolve ? [createAskTool(member, depth, award)] : []),
     ...(mayInvolve && role === 'split' && bids.length > 1 ? [createDelegateTool(member, depth, award)] : []),

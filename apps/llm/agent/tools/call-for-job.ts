@@ -64,7 +64,8 @@ async function callOnAccount(agent: Agent, server: ToolServer, wanted: WantedCal
     if (result.isError === true) throw new Error(toText(result));
     return toText(result);
   } finally {
-    const usage = await account.close(signal.aborted ? 'left' : 'closed'); const { calls = 0, tokens = 0, cost = 0 } = usage ?? {};
+    const usage = await account.close(signal.aborted ? 'left' : 'closed');
+    const { calls = 0, tokens = 0, cost = 0 } = usage ?? {};
     if (calls + tokens + cost > 0) context.spend?.({ calls, tokens, cost });
   }
 }

@@ -38,7 +38,10 @@ export function readWrittenCall(whole: string, tools: readonly ToolDescription[]
       continue;
     }
     // An example stands in inline code, or has an explanation on both sides.
-    const isInInlineCode = /(?<!`)`[^`\n]*$/.test(lead.replaceAll(/`[^`\n]+`/g, '')); const hasProseAround = /\p{L}{2} /u.test(lead) && /\}\s*```\s*\p{L}/u.test(text); const isExplained = lead.length > leadCharsMax || hasProseAround; const isExample = isInInlineCode || (!tagged.test(lead + opening) && isExplained);
+    const isInInlineCode = /(?<!`)`[^`\n]*$/.test(lead.replaceAll(/`[^`\n]+`/g, ''));
+    const hasProseAround = /\p{L}{2} /u.test(lead) && /\}\s*```\s*\p{L}/u.test(text);
+    const isExplained = lead.length > leadCharsMax || hasProseAround;
+    const isExample = isInInlineCode || (!tagged.test(lead + opening) && isExplained);
     if (!isExample) return { id: makeId(), name: String(found.name), input: found.input };
   }
   return undefined;

@@ -93,7 +93,8 @@ export class ServedModel {
       const delayMs = this.#backoff.crashed(reason);
       const isFailing = this.#answeredAtMs === undefined || this.#backoff.crashesInRow >= crashLoopCount;
       this.#init.log(reason);
-      if (isFailing) this.#report('failing', reason); else this.#report('loading', undefined);
+      if (isFailing) this.#report('failing', reason);
+      else this.#report('loading', undefined);
       // Sharing again announces at once that the server is down, so that its callers go elsewhere or wait.
       this.#share(seat);
 

@@ -48,8 +48,8 @@ export async function queryWhole(given: QueryRun, sql: string, isExplained: bool
 }
 
 async function execute(run: WholeRun, plan: Plan): Promise<Computed> {
-  const directResult = (await runDirectly(run, plan, listOwners(run, plan)));
-const first = directResult ?? (await runPlan(run, plan));
+  const directResult = await runDirectly(run, plan, listOwners(run, plan));
+  const first = directResult ?? (await runPlan(run, plan));
   if (!('error' in first)) return first;
 
   // An owner may fail on rows that the rest of the statement leaves out, or lack a function.

@@ -15,7 +15,10 @@ export const isSafeValue = (identifier: string) => safeValue.test(identifier);
 /** @throws AmpError AMP-1502 if `{id}` could become a subcommand, an option, or a part of a script or a query */
 export function checkTemplate(words: readonly string[]): void {
   if (words.length === 0) throw new AmpError('AMP-1502', 'A source needs a command.');
-  const isValue = (word: string, at: number) => { const followsDoubleDash = word === '{id}' && words[at - 1] === '--'; return at > 0 && (namedValue.test(word) || followsDoubleDash); };
+  const isValue = (word: string, at: number) => {
+    const followsDoubleDash = word === '{id}' && words[at - 1] === '--';
+    return at > 0 && (namedValue.test(word) || followsDoubleDash);
+  };
   const unsafe = words.find((word, at) => word.includes('{id}') && !isValue(word, at));
   if (unsafe === undefined) return;
 

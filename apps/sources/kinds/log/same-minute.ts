@@ -15,8 +15,8 @@ export function createMinuteReader(line: string, match: RegExpExecArray, at: num
   if (second.length !== 2 || !match[0].includes(clock) || start < 0) return undefined;
 
   const prefix = match[0].slice(0, match[0].lastIndexOf(clock) + clock.length - 2);
-  const fractionLength = (fraction === '' ? 0 : 1 + fraction.length);
-const end = prefix.length + 2 + fractionLength;
+  const fractionLength = fraction === '' ? 0 : 1 + fraction.length;
+  const end = prefix.length + 2 + fractionLength;
   // One more character shows that the zone or the fraction does not go on.
   const suffix = line.slice(start + end, start + match[0].length + 1);
   // In an access log, the fields before the time vary in length.

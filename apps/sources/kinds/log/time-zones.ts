@@ -9,9 +9,9 @@ const zones = new Map<string, { format: Intl.DateTimeFormat; step?: number; offs
 export function readOffsetMs(name: string): number {
   if (name in zoneHours) return zoneHours[name]! * 3_600_000;
   const [, sign, hours = 0, minutes = 0] = /([+-])(\d\d?):?(\d\d)?$/.exec(name) ?? [];
-  const msPerMinute = (sign === '-' ? -60_000 : 60_000);
-const offsetMinutes = (Number(hours) * 60 + Number(minutes));
-return msPerMinute * offsetMinutes;
+  const msPerMinute = sign === '-' ? -60_000 : 60_000;
+  const offsetMinutes = Number(hours) * 60 + Number(minutes);
+  return msPerMinute * offsetMinutes;
 }
 
 /** `wallMs` is a clock's reading in `timeZone`, taken as UTC. @throws RangeError for an unknown zone */

@@ -104,10 +104,12 @@ function toMs(parts: Parts | undefined, writtenAtMs: number, zone: string | unde
 
   const month = /\d/.test(parts.month!) ? Number(parts.month) - 1 : months.indexOf(parts.month!) / 3;
   const day = Number(parts.day);
-  const afternoonHours = (parts.half === 'PM' ? 12 : 0);
-const hour = parts.half ? (Number(parts.hour) % 12) + afternoonHours : Number(parts.hour);
+  const afternoonHours = parts.half === 'PM' ? 12 : 0;
+  const hour = parts.half ? (Number(parts.hour) % 12) + afternoonHours : Number(parts.hour);
   const minute = Number(parts.minute);
-  const isBadDate = month < 0 || month > 11 || day < 1 || day > 31; const isBadTime = hour > 23 || minute > 59; if (isBadDate || isBadTime) return undefined;
+  const isBadDate = month < 0 || month > 11 || day < 1 || day > 31;
+  const isBadTime = hour > 23 || minute > 59;
+  if (isBadDate || isBadTime) return undefined;
 
   const rest = [month, day, hour, minute, Number(parts.second ?? 0), ms] as const;
   function inYear(year: number): number {

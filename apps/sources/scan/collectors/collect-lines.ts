@@ -30,8 +30,8 @@ export function collectLines({
     needsLineNumbers: true,
     add({ text, file, line = 1 }) {
       if (line > lastLine) collector.needles = [];
-      const endsBeforeFirst = (line < first && line + text.split('\n').length <= first);
-if (line > lastLine || endsBeforeFirst) return;
+      const endsBeforeFirst = line < first && line + text.split('\n').length <= first;
+      if (line > lastLine || endsBeforeFirst) return;
 
       const isNext = chars + text.length > passageChars;
       chars = isNext ? text.length : chars + text.length;

@@ -55,8 +55,8 @@ export async function takeFirstRows(scope: SelectScope): Promise<void> {
   for (const { node, isDescending, hasNullsFirst } of first.keys) {
     const key = await printForOwner(scope, only, node);
     const direction = isDescending ? ' DESC' : '';
-const nullsOrder = hasNullsFirst ? ' NULLS FIRST' : '';
-terms.push(`${key}${direction}${nullsOrder}`);
+    const nullsOrder = hasNullsFirst ? ' NULLS FIRST' : '';
+    terms.push(`${key}${direction}${nullsOrder}`);
   }
   only.firstRows = `${terms.length > 0 ? `ORDER BY ${terms.join(', ')} ` : ''}LIMIT ${first.count}`;
   only.isExpanded = false;

@@ -120,9 +120,9 @@ export const dependsOnContext = (select: Select) =>
 export function findFirstRows(select: Select): FirstRows | undefined {
   const { select_list: outputs, modifiers } = select;
   const { limit_type: unit, limit, offset } = modifiers.at(-1) ?? {};
-  const limitCount = (integerOf(limit) ?? Number.NaN);
-const offsetCount = (offset ? (integerOf(offset) ?? Number.NaN) : 0);
-const count = limitCount + offsetCount;
+  const limitCount = integerOf(limit) ?? Number.NaN;
+  const offsetCount = offset ? (integerOf(offset) ?? Number.NaN) : 0;
+  const count = limitCount + offsetCount;
   // The count is NaN if the limit or the offset is not a constant.
   const hasCount = count >= 0;
   if (unit !== 'ROW_COUNT' || !hasCount || modifiers[0]!.type === 'DISTINCT_MODIFIER') return undefined;

@@ -41,8 +41,7 @@ export function particleWorker(init: ParticleInit): SwarmWorker<Vector> {
       const velocity = bounds.map(([low, high], at) => {
         const pull = (target: Vector) => attraction * random() * (target[at]! - before.position[at]!);
         const isKicked = random() * bounds.length < 2;
-const kick =
-          isKicked ? kicks.get(direction!)! * (high - low) * (random() - 0.5) : 0;
+        const kick = isKicked ? kicks.get(direction!)! * (high - low) * (random() - 0.5) : 0;
         return inertia * before.velocity[at]! + pull(own) + pull(leader) + kick;
       });
       const position = refine(

@@ -63,10 +63,9 @@ export class ClaimDealer {
       const place = this.#findPlace(index);
       if (!mayHaveTask(hint, worker) || place === undefined) continue;
       const priority = hint.priority ?? Number.MIN_SAFE_INTEGER;
-      const localBonusMs = (place === 'local' ? headStartMs.local : 0);
-const reportedBonusMs = (isReported(index) ? headStartMs.reported : 0);
-const headStart =
-        localBonusMs + reportedBonusMs;
+      const localBonusMs = place === 'local' ? headStartMs.local : 0;
+      const reportedBonusMs = isReported(index) ? headStartMs.reported : 0;
+      const headStart = localBonusMs + reportedBonusMs;
       const idleMs = atMs - hint.usedAtMs + headStart;
       if (best === undefined || (priority - best.priority || idleMs - best.idleMs) > 0) {
         best = { index, priority, idleMs };

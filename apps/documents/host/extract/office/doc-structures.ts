@@ -45,9 +45,12 @@ function readProperties(list: Buffer, data?: Buffer): Properties {
   const properties = new Map<number, Buffer>();
   for (let at = 0; at + 2 < list.length;) {
     const code = list.readUInt16LE(at);
-    let bytes = operandBytes[code >> 13]; if (!bytes) {
-// An operand of variable size begins with its length.
-const statedLength = code === tableDefinition ? list.readUInt16LE(at + 2) : list[at + 2]!; bytes = statedLength + 1; }
+    let bytes = operandBytes[code >> 13];
+    if (!bytes) {
+      // An operand of variable size begins with its length.
+      const statedLength = code === tableDefinition ? list.readUInt16LE(at + 2) : list[at + 2]!;
+      bytes = statedLength + 1;
+    }
     properties.set(code, list.subarray(at + 2, at + 2 + bytes));
     at += 2 + bytes;
   }
@@ -84,14 +87,17 @@ export function readRuns(index: Buffer, main: Buffer, kind: 'character' | 'parag
     const count = page[pageBytes - 1] ?? 0;
     for (let run = 0; run < count; run++) {
       const end = page.readUInt32LE(4 * run + 4);
-      const entryBytes = (kind === 'character' ? 1 : 13);
-const at = 2 * page[4 * (count + 1) + run * entryBytes]!;
+      const entryBytes = kind === 'character' ? 1 : 13;
+      const at = 2 * page[4 * (count + 1) + run * entryBytes]!;
       if (at === 0) {
         runs.push({ end, style: 0, properties: new Map() });
       } else if (kind === 'character') {
         runs.push({ end, style: 0, properties: readProperties(page.subarray(at + 1, at + 1 + page[at]!)) });
       } else {
-        const isSizeInSecondByte = page[at] === 0; const list = isSizeInSecondByte ? page.subarray(at + 2, at + 2 + 2 * page[at + 1]!) : page.subarray(at + 1, at + 2 * page[at]!);
+        const isSizeInSecondByte = page[at] === 0;
+        const list = isSizeInSecondByte
+          ? page.subarray(at + 2, at + 2 + 2 * page[at + 1]!)
+          : page.subarray(at + 1, at + 2 * page[at]!);
         runs.push({
           end,
           style: list.length < 2 ? 0 : list.readUInt16LE(0),

@@ -5,7 +5,9 @@ export function writeFormula(element: Element | undefined): string {
   if (element === undefined || element.name === 'w:del') return '';
   const part = (name: string, sign = '') => {
     const text = writeFormula(childOf(element, name));
-    if (text === '') return ''; const needsNoBrackets = /^([\p{L}\d.]+|\(.*\))$/u.test(text); return needsNoBrackets ? sign + text : `${sign}(${text})`;
+    if (text === '') return '';
+    const needsNoBrackets = /^([\p{L}\d.]+|\(.*\))$/u.test(text);
+    return needsNoBrackets ? sign + text : `${sign}(${text})`;
   };
   const sign = (name: string, usual: string) =>
     childOf(element, `${element.name}Pr`, name)?.attributes['m:val'] ?? usual;

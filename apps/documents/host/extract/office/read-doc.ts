@@ -54,7 +54,7 @@ export function readDoc(streams: Streams, reading: Reading): Content {
   }
   if (main.readUInt16LE(10) & 0x100) throw new Unreadable('is encrypted; save it without a password');
   const tableName = main.readUInt16LE(10) & 0x200 ? '1Table' : '0Table';
-const table = streams(tableName) ?? Buffer.alloc(0);
+  const table = streams(tableName) ?? Buffer.alloc(0);
   const offsetOf = (entry: number) => main.readUInt32LE(0x9a + 8 * entry);
   const part = (entry: number) =>
     table.subarray(offsetOf(entry), offsetOf(entry) + main.readUInt32LE(0x9e + 8 * entry));

@@ -222,7 +222,8 @@ function hasReliablePages(blocks: readonly Block[], count: number, parts: Packag
     linesOf(page).reduce((sum, text) => sum + 1 + Math.ceil(text.length / usualPage.lineChars), 0);
   // Libraries copy the count of their template.
   if (stated !== undefined) {
-    if (Number(stated) !== count) return false; return count > 1 || countLines(blocks) <= 3 * usualPage.lines;
+    if (Number(stated) !== count) return false;
+    return count > 1 || countLines(blocks) <= 3 * usualPage.lines;
   }
   const hasPictures = findAll(body, 'w:drawing', 'w:pict').length > 0;
   return !hasPictures && pages.length > 1 && pages.every((page) => countLines(page) <= usualPage.lines);

@@ -88,11 +88,11 @@ export function readDrawing(root: Element, source: DrawingSource): Block[] {
     const depth = Math.min(8, Number(childOf(paragraph, 'a:pPr')?.attributes.lvl) || 0);
     if (textOf(paragraph).trim() !== '') {
       const letterCase = type?.includes('Uc') ? 'upper' : 'lower';
-const numerals = type?.startsWith('roman') ? 'Roman' : 'Letter';
-const format = `${letterCase}${numerals}`;
+      const numerals = type?.startsWith('roman') ? 'Roman' : 'Letter';
+      const format = `${letterCase}${numerals}`;
       const opening = type?.endsWith('ParenBoth') ? '(' : '';
-const closing = type?.includes('Paren') ? ')' : '.';
-const template = `${opening}%${depth + 1}${closing}`;
+      const closing = type?.includes('Paren') ? ')' : '.';
+      const template = `${opening}%${depth + 1}${closing}`;
       const level = {
         format: /^(alpha|roman)/.test(type ?? '') ? format : 'decimal',
         template,

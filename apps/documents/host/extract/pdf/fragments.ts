@@ -86,11 +86,9 @@ export function attachSigns(fragments: readonly Fragment[]): Fragment[] {
     }
     const gap = gapBetween(last, next) / next.size;
     const isFirst = joined.length === 1 || !isOnSameLine(joined.at(-2)!, last);
-    const isLeadingCurrency = (currency.test(last.text) && isNumeric(next.text));
-const isTrailingSign = (/^[%)]+$/.test(next.text) && isNumeric(last.text) && gap < 2);
-const isSign =
-      isLeadingCurrency ||
-      isTrailingSign;
+    const isLeadingCurrency = currency.test(last.text) && isNumeric(next.text);
+    const isTrailingSign = /^[%)]+$/.test(next.text) && isNumeric(last.text) && gap < 2;
+    const isSign = isLeadingCurrency || isTrailingSign;
     const isBoxOfNext =
       /^[☐☒]$/.test(last.text) &&
       gap < 2 &&
@@ -185,7 +183,8 @@ function writePieces(pieces: readonly Fragment[], box: Fragment): string {
 
     const gap = at === 0 ? 0 : gapBetween(ordered[at - 1]!, piece) / box.size;
     // Texts that are printed over each other are separate words too.
-    const startsWord = gap > wordGap || gap < -1 || (gap > narrowSpace && isSpaced(ordered[at - 1]!, piece)); const space = startsWord ? ' ' : '';
+    const startsWord = gap > wordGap || gap < -1 || (gap > narrowSpace && isSpaced(ordered[at - 1]!, piece));
+    const space = startsWord ? ' ' : '';
     if (script === runScript) run += space + piece.text;
     else {
       text = text + writeScript(run, runScript) + space;

@@ -57,8 +57,8 @@ export async function readLayers(
     const [a, b, c, d, e, f] = item.transform as unknown as Matrix;
     const isVertical = item.dir === 'ttb';
     const baselineAngle = Math.atan2(vb * a + vd * b, va * a + vc * b);
-const verticalTurn = (isVertical ? Math.PI / 2 : 0);
-const angle = baselineAngle + verticalTurn;
+    const verticalTurn = isVertical ? Math.PI / 2 : 0;
+    const angle = baselineAngle + verticalTurn;
     const steps = (Math.round(angle / angleStep) + 24) % 24;
     const cos = Math.cos(steps * angleStep);
     const sin = Math.sin(steps * angleStep);
@@ -129,7 +129,11 @@ function insertBesideLabel(
     .filter(({ y, size }) => y - size / 3 > box.top && y - size / 3 < box.bottom)
     .sort((a, b) => distance(a) - distance(b));
   if (label === undefined) {
-    const above = fragments.filter(({ y, size, left, right }) => { const isJustAbove = y < box.top + size / 2 && y > box.top - 2 * size; const overlapsBox = left < box.right && right > box.left; return isJustAbove && overlapsBox; });
+    const above = fragments.filter(({ y, size, left, right }) => {
+      const isJustAbove = y < box.top + size / 2 && y > box.top - 2 * size;
+      const overlapsBox = left < box.right && right > box.left;
+      return isJustAbove && overlapsBox;
+    });
     const [nearest] = above.sort((a, b) => b.y - a.y);
     if (nearest !== undefined) {
       fragments[fragments.indexOf(nearest)] = {

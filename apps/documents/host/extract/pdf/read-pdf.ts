@@ -87,7 +87,9 @@ export async function readPdf(bytes: Buffer, reading: Reading): Promise<Content>
       }
     }
     for (const [what, where] of Map.groupBy(gaps, (gap) => gap.what)) {
-      const gapList = /^(pictures|drawings)$/.test(what) ? reading.pictures : reading.missed; const pageWord = where.length > 1 ? 'pages' : 'page'; gapList.add(`${what} on ${pageWord} ${listSome(where.map(({ page }) => page))}`);
+      const gapList = /^(pictures|drawings)$/.test(what) ? reading.pictures : reading.missed;
+      const pageWord = where.length > 1 ? 'pages' : 'page';
+      gapList.add(`${what} on ${pageWord} ${listSome(where.map(({ page }) => page))}`);
     }
     const info: {
       Title?: string;
@@ -152,8 +154,8 @@ async function readPage(pdf: Pdf, number: number, hasImages: boolean, fonts: Set
     layer.map((fragment) => ({ ...fragment, text: fragment.text.replaceAll(/\p{Cc}/gu, '\ufffd') })),
   );
   const text = { page: number, height: page.getViewport({ scale: 1 }).height, layers: decoded };
-  const scanShareMin = (all === '' ? pictureShare.min : pictureShare.scanMin);
-if (all.length < scannedCharsMax && share > scanShareMin) {
+  const scanShareMin = all === '' ? pictureShare.min : pictureShare.scanMin;
+  if (all.length < scannedCharsMax && share > scanShareMin) {
     return { text, kind: 'scan' };
   }
   if (isGarbled(texts, drawn.glyphs)) return { text, kind: 'text in a font without correct Unicode' };
@@ -213,10 +215,8 @@ function stackStrips(images: readonly { readonly data: Uint8Array; readonly widt
       const grey = Buffer.alloc(data.length / 4);
       for (let at = 0; at < grey.length; at++) {
         const brightness = (data[4 * at]! + 2 * data[4 * at + 1]! + data[4 * at + 2]!) / 4;
-const alpha = data[4 * at + 3]!;
-grey[at] =
-          255 -
-          ((255 - brightness) * alpha) / 255;
+        const alpha = data[4 * at + 3]!;
+        grey[at] = 255 - ((255 - brightness) * alpha) / 255;
       }
       return grey;
     });

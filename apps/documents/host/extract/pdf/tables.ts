@@ -72,12 +72,15 @@ function findEnd(rows: readonly Row[], start: number): number {
       const isValues = row.cells.slice(1).some(({ text }) => isAmount(text));
       // After a distance, a row without values is the header of the next table.
       const isNames = row.cells.length > 2 || first.left > lastFull.cells[0]!.right;
-      const endsTable = () => { if (hasAmounts) return isNames && (gap > 2.4 || at > end); return at > end && end === start + 1; };
+      const endsTable = () => {
+        if (hasAmounts) return isNames && (gap > 2.4 || at > end);
+        return at > end && end === start + 1;
+      };
       if (!isValues && endsTable()) break;
       // In a table without amounts, only the distance shows that a lone line is the caption of the next table.
       const stepTo = (index: number) => rows[index]!.top - rows[index - 1]!.bottom;
       const followsLoneLine = !isValues && at > end && end > start + 1;
-if (followsLoneLine && stepTo(end) > 1.25 * stepTo(start + 1)) break;
+      if (followsLoneLine && stepTo(end) > 1.25 * stepTo(start + 1)) break;
       hasAmounts ||= isValues;
       end = at + 1;
       continue;
@@ -189,11 +192,8 @@ function splitAcross(cell: Fragment, columns: readonly Column[]): readonly Fragm
   const [, label, value = ''] = /^(.*\S) (\S+)$/.exec(cell.text) ?? [];
   const { left, right, hasAmount } = crossed.at(-1)!;
   const estimatedValueLeft = cell.right - 0.7 * cell.size * value.length;
-const isValue =
-    hasAmount &&
-    isAmount(value) &&
-    cell.right <= right + 1 &&
-    estimatedValueLeft < left + cell.size;
+  const isValue =
+    hasAmount && isAmount(value) && cell.right <= right + 1 && estimatedValueLeft < left + cell.size;
   return label !== undefined && isValue
     ? [
         { ...cell, text: label, right: crossed[0]!.right },

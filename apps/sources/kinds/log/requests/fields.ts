@@ -66,7 +66,8 @@ function requestLine(request: Request, value: string): void {
   const methodEnd = /^[A-Z]+ /.test(value) ? value.indexOf(' ') : 0;
   const targetEnd = value.indexOf(' ', methodEnd + 1);
   method(request, value.slice(0, methodEnd));
-  const targetText = value.slice(methodEnd + 1, targetEnd < 0 ? undefined : targetEnd); target(request, methodEnd === 0 ? '' : targetText);
+  const targetText = value.slice(methodEnd + 1, targetEnd < 0 ? undefined : targetEnd);
+  target(request, methodEnd === 0 ? '' : targetText);
 }
 
 function setFraction(perSecond: number): Setter {
