@@ -80,9 +80,9 @@ export async function runAcpSession(init: AcpSessionInit): Promise<string> {
   const { command, cwd, prompt, signal } = init;
   const calls = new Map<string, acp.ToolCallUpdate>();
   const known = (call: acp.ToolCallUpdate) => ({ ...calls.get(call.toolCallId), ...call });
-  let said = '';
+  let replyText = '';
   const exited = new AbortController();
-  const meter = createUsageMeter((usage) => init.onUsage?.(usage, said));
+  const meter = createUsageMeter((usage) => init.onUsage?.(usage, replyText));
   const client = acp
     .client()
     .onRequest('session/request_permission', ({ params }) =>
@@ -95,9 +95,9 @@ export async function runAcpSession(init: AcpSessionInit): Promise<string> {
     )
     .onNotification('session/update', ({ params: { update } }) => {
       if (update.sessionUpdate === 'agent_message_chunk' && update.content.type === 'text') {
-        said = (said + update.content.text).slice(-saidCharsMax);
+        replyText = (replyText + update.content.text).slice(-saidCharsMax);
       }
-      if (update.sessionUpdate === 'tool_call') said = `${said.trimEnd()}\n\n`;
+      if (update.sessionUpdate === 'tool_call') replyText = `${replyText.trimEnd()}\n\n`;
       if (update.sessionUpdate === 'tool_call' || update.sessionUpdate === 'tool_call_update') {
         calls.set(update.toolCallId, known(update));
         init.onToolCall?.(known(update), update.sessionUpdate === 'tool_call');
@@ -122,9 +122,9 @@ export async function runAcpSession(init: AcpSessionInit): Promise<string> {
   meter.readResponse(response);
   signal.throwIfAborted();
   if (response.stopReason !== 'end_turn') {
-    throw new Error(`the coding agent stopped (${response.stopReason}): ${said.trim().slice(-300)}`);
+    throw new Error(`the coding agent stopped (${response.stopReason}): ${replyText.trim().slice(-300)}`);
   }
-  return said.trim();
+  return replyText.trim();
 }
 
 /** Agents report the same tokens in up to three ways, so the largest total counts. */

@@ -106,7 +106,7 @@ async function joinOne(
   swarm: Swarm,
 ): Promise<{ readonly agent: RunningBehaviour; readonly report: AgentReport }> {
   const name = `${init.name}-${index}`;
-  const said: Record<string, number> = {};
+  const sentCounts: Record<string, number> = {};
   const heard: Record<string, number> = {};
   const agent = await runBehaviour({
     nodes: [{ url: node.agentUrl, token: node.token }],
@@ -119,7 +119,7 @@ async function joinOne(
     measure: (figure, value) => swarm.measure(name, figure, value),
     neighbours: () => swarm.neighboursOf(name),
     said(message) {
-      add(said, message.type, 1);
+      add(sentCounts, message.type, 1);
       init.watch?.said?.(name, message);
     },
     heard(message) {
@@ -128,7 +128,7 @@ async function joinOne(
     },
     onEnd: swarm.onEnd,
   });
-  return { agent, report: { name, did: agent.did, node: node.name, said, heard } };
+  return { agent, report: { name, did: agent.did, node: node.name, said: sentCounts, heard } };
 }
 
 function add(counts: Record<string, number>, key: string, amount: number): void {

@@ -102,7 +102,7 @@ export function blankCredentials(text: string, init: MaskInit = {}): string {
 
 /** Applies the rules to the text and to each decoding of it. Also returns the lines that secretlint has to see. */
 function findGeneric(original: string, init: MaskInit, skipsPrefilter: boolean) {
-  const found: FoundCredential[] = [];
+  const foundCredentials: FoundCredential[] = [];
   const forVendors: DerivedText[] = [];
   const isHarmless = ({ field }: FoundCredential) =>
     field !== undefined && (isHarmlessField(field) || isUnmasked(field, init));
@@ -121,7 +121,7 @@ function findGeneric(original: string, init: MaskInit, skipsPrefilter: boolean) 
       const part = rule.spansLines ? layer : select(suspects[at]!);
       for (const credential of rule.find(part.text)) {
         if (!isHarmless(credential)) {
-          found.push({ ...credential, ...part.locate(credential.start, credential.end) });
+          foundCredentials.push({ ...credential, ...part.locate(credential.start, credential.end) });
         }
       }
     }
@@ -131,7 +131,7 @@ function findGeneric(original: string, init: MaskInit, skipsPrefilter: boolean) 
     layer = chain(encoded, decodeEscapes(encoded.text));
     if (layer.text.length === encoded.text.length) break;
   }
-  return { found, forVendors };
+  return { found: foundCredentials, forVendors };
 }
 
 function chain(outer: DerivedText, inner: DerivedText): DerivedText {

@@ -71,7 +71,7 @@ export function openExit(receivers: Receivers, init: ExitInit = {}) {
 
   const isNamed = readNamedPaths(exclude);
   const matched = agentFolder === undefined ? undefined : readExclusions(agentFolder)?.matched;
-  const own = openExclusions({ folder: root, patterns: exclude, matched: matched ?? {} });
+  const shareExclusions = openExclusions({ folder: root, patterns: exclude, matched: matched ?? {} });
   // A private share is how an owner gives a few people what an open share excludes.
   const foreign = (isSenderPrivate ? [] : others).flatMap(({ name, exclusions }) => {
     if (exclusions === undefined) return [];
@@ -87,7 +87,7 @@ export function openExit(receivers: Receivers, init: ExitInit = {}) {
   const answers = new Map<string, readonly string[]>();
 
   function checkExclusions(path: string, isFolder: boolean): Withholding | undefined {
-    const earlier = own.findEarlierName(path);
+    const earlier = shareExclusions.findEarlierName(path);
     if (earlier !== undefined) return { rule: 'excluded', reason: `was excluded as ${earlier}` };
 
     const by = foreign.find(
@@ -108,7 +108,7 @@ export function openExit(receivers: Receivers, init: ExitInit = {}) {
     if (!answers.has(folder)) answers.set(folder, listPrivateAnswers(folder));
     if (answers.get(folder)!.includes(basename(path))) return savedAnswer;
 
-    if (own.matches(path, isFolder)) return { rule: 'excluded', reason: 'is excluded' };
+    if (shareExclusions.matches(path, isFolder)) return { rule: 'excluded', reason: 'is excluded' };
     if (exclude.length > 0 && isNamed(nameInside(root, path) ?? '')) return undefined;
     return checkName(basename(path), isFolder) ?? checkExclusions(path, isFolder);
   }
@@ -129,9 +129,10 @@ export function openExit(receivers: Receivers, init: ExitInit = {}) {
 
   /** Finds copies of protected files among those that `check` has passed. Only the whole set shows a copied folder. */
   function findCopies<File extends SizedFile>(files: readonly File[]): ReadonlyMap<File, Withholding> {
-    const found = new Map<File, Withholding>();
+    const withholdings = new Map<File, Withholding>();
     function withhold(copies: readonly File[], verdict: Withholding): void {
-      for (const file of copies) if (!isNamed(nameInside(root, file.path) ?? '')) found.set(file, verdict);
+      for (const file of copies)
+        if (!isNamed(nameInside(root, file.path) ?? '')) withholdings.set(file, verdict);
     }
 
     // Inside a private folder, a share has the originals, which their owner has opened.
@@ -150,15 +151,15 @@ export function openExit(receivers: Receivers, init: ExitInit = {}) {
       });
       withhold(copies, { rule: 'excluded', reason: `is a copy of a file that ${name} excludes` });
     }
-    return found;
+    return withholdings;
   }
 
   /** Records what the share's patterns have matched, so that every exit of this machine recognises it. */
   function save(): void {
-    if (agentFolder !== undefined) writeExclusions(agentFolder, own.toStored());
+    if (agentFolder !== undefined) writeExclusions(agentFolder, shareExclusions.toStored());
   }
 
-  return { check, checkRelativePath, findCopies, isOwnExclusion: own.matches, save };
+  return { check, checkRelativePath, findCopies, isOwnExclusion: shareExclusions.matches, save };
 }
 
 function admitsAll({ name, rule }: RegisteredShare, receivers: Receivers): boolean {

@@ -100,7 +100,7 @@ export function debate(agent: Agent, space: string, init: DebateInit): Promise<D
   const { id = makeId(), store } = init;
   const { question, options, participants, roundCount, phaseMs } = init;
   const ended = Promise.withResolvers<DebateEnd>();
-  const said: Argument[] = [];
+  const debateArguments: Argument[] = [];
   const convergence = convergenceDefault;
   const machine = new DebateMachine({ debate: id, participants, roundCount, phaseMs, convergence });
   const { step, apply, cancelTimers } = runMachine({ step: stepAndSave }, perform);
@@ -129,7 +129,7 @@ export function debate(agent: Agent, space: string, init: DebateInit): Promise<D
   function applyInput(input: DebateInput & { readonly pooled?: Pooled }): void {
     inputCount += 1;
     pooled = input.pooled ?? pooled;
-    if (input.type === 'contribution-received') said.push(toArgument(input.contribution));
+    if (input.type === 'contribution-received') debateArguments.push(toArgument(input.contribution));
   }
 
   /** Rebuilds the state machine by replaying the stored inputs, then repeats its last effects. */
@@ -153,7 +153,7 @@ export function debate(agent: Agent, space: string, init: DebateInit): Promise<D
       case 'ask-participants': {
         const { phase, round } = effect;
         const { facts = [] } = pooled;
-        const content = { debate: id, question, options, phase, round, arguments: said, facts };
+        const content = { debate: id, question, options, phase, round, arguments: debateArguments, facts };
         return void agent.send({ type: 'question', space, content }).catch(ended.reject);
       }
       case 'report-converged':
@@ -173,14 +173,15 @@ export function debate(agent: Agent, space: string, init: DebateInit): Promise<D
     ended.resolve({
       converged,
       supported: converged === undefined ? [...new Set(supported)] : [converged],
-      arguments: said,
+      arguments: debateArguments,
       ...pooled,
     });
   }
 
   /** The first proposer of an option. Identical proposals count as one, attributed to that author. */
   function authorOf(option: string): Did | undefined {
-    return said.find((argument) => argument.phase === 'propose' && argument.option === option)?.author;
+    return debateArguments.find((argument) => argument.phase === 'propose' && argument.option === option)
+      ?.author;
   }
 
   function receive(message: Delivered): void {

@@ -105,23 +105,25 @@ export async function chooseModel(flags: ModelFlags, ask: Ask): Promise<{ url: s
   // Send the API key only if exactly one server is named, never to each default address.
   const key = urls.length === 1 ? readModelKey(flags, '--key') : undefined;
   const lists = await Promise.all(urls.map((url) => listServedModels(url, key)));
-  const found = urls.flatMap((url, at) =>
+  const localModels = urls.flatMap((url, at) =>
     (lists[at]?.names ?? []).filter((name) => !/embed/i.test(name)).map((name) => ({ url, name })),
   );
   const byName = (name: string) =>
-    found.find((server) => server.name === name) ?? { url: found[0]?.url ?? urls[0]!, name };
+    localModels.find((server) => server.name === name) ?? { url: localModels[0]?.url ?? urls[0]!, name };
   if (flags.model !== undefined) return byName(flags.model);
-  if (found.length === 0) {
+  if (localModels.length === 0) {
     throw new AmpError(
       'AMP-1502',
       `No models are listed at ${urls.join(', ')}. Start the server, or give --url, --key or --model.`,
     );
   }
-  if (found.length === 1) return found[0]!;
-  note(...found.map(({ url, name }, at) => `  ${at + 1}  ${name}${urls.length > 1 ? `  at ${url}` : ''}`));
+  if (localModels.length === 1) return localModels[0]!;
+  note(
+    ...localModels.map(({ url, name }, at) => `  ${at + 1}  ${name}${urls.length > 1 ? `  at ${url}` : ''}`),
+  );
   for (;;) {
     const answer = await ask('Which of these models?', '--model', '1');
-    const chosen = found[Number(answer) - 1] ?? found.find((server) => server.name === answer);
+    const chosen = localModels[Number(answer) - 1] ?? localModels.find((server) => server.name === answer);
     if (chosen !== undefined) return chosen;
   }
 }

@@ -282,10 +282,12 @@ export function addQueueCommand(program: Command): void {
 
 function listQueues(flags: QueueFlags): Promise<void> {
   return asPerson(flags, async (agent, init) => {
-    const all = await Array.fromAsync(new QueueLink(agent, undefined, init).page<QueueStats>('stats', {}));
-    if (flags.json === true) return void all.map((stats) => print(json(stats)));
-    if (all.length === 0) return print('none');
-    const rows = all.map((stats) => [
+    const queueStats = await Array.fromAsync(
+      new QueueLink(agent, undefined, init).page<QueueStats>('stats', {}),
+    );
+    if (flags.json === true) return void queueStats.map((stats) => print(json(stats)));
+    if (queueStats.length === 0) return print('none');
+    const rows = queueStats.map((stats) => [
       `${stats.queue}${stats.settings.isPaused ? ' (paused)' : ''}`,
       ...[
         stats.waiting,
@@ -301,10 +303,10 @@ function listQueues(flags: QueueFlags): Promise<void> {
     print(
       table(['queue', 'waiting', 'oldest', 'working', 'done', 'tasks/s', 'errors', 'dead', 'workers'], rows),
     );
-    for (const stats of all) if (stats.partitions !== undefined) print(describePartitions(stats));
-    all.forEach(noteFullStore);
-    printProblems(all.flatMap(({ avoided, queue }) => noteAvoided(avoided, queue)));
-    for (const { queue, schedules } of all) {
+    for (const stats of queueStats) if (stats.partitions !== undefined) print(describePartitions(stats));
+    queueStats.forEach(noteFullStore);
+    printProblems(queueStats.flatMap(({ avoided, queue }) => noteAvoided(avoided, queue)));
+    for (const { queue, schedules } of queueStats) {
       for (const { name, cron, timezone, nextAt, skippedCount } of schedules) {
         print(
           `${queue}: schedule ${name}, "${cron}" in ${timezone}, next at ${showMoment(nextAt)}${skippedCount ? `; skipped ${countOf(skippedCount, 'time')}` : ''}`,

@@ -101,8 +101,10 @@ function addForegroundFlags(command: Command): Command {
 
 async function listModels(flags: NodeChoice): Promise<void> {
   const node = findNodes(flags, 'agent')[0]!;
-  const all = await readView<readonly SharedModel[]>(node, '/shared-models?load&down');
-  const models = all.toSorted((a, b) => a.name.localeCompare(b.name) || a.machine.localeCompare(b.machine));
+  const sharedModels = await readView<readonly SharedModel[]>(node, '/shared-models?load&down');
+  const models = sharedModels.toSorted(
+    (a, b) => a.name.localeCompare(b.name) || a.machine.localeCompare(b.machine),
+  );
   if (flags.json === true) return print(json(models.map(({ credential: _, ...model }) => model)));
   if (models.length === 0) {
     return print(
@@ -132,7 +134,7 @@ async function listModels(flags: NodeChoice): Promise<void> {
   );
   print(table(['model', 'machine', 'size', 'abilities', 'window', 'busy slots', 'notes'], rows));
   note(...describeMixedPools(models));
-  const [best] = rankChatModels(all.filter(({ mayCall, isDown }) => mayCall && !isDown));
+  const [best] = rankChatModels(sharedModels.filter(({ mayCall, isDown }) => mayCall && !isDown));
   for (const machine of new Set(models.filter(({ isDown }) => isDown).map((model) => model.machine))) {
     note(`Start the model server on ${machine}. Its models return by themselves.`);
   }

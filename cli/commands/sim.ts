@@ -209,8 +209,8 @@ async function runScenario(
       ? { ...given, set: [...given.set, `variant=${given.rules}`] }
       : given;
   const opened = openScenario(scenario, { isOverridden: flags.set.length > 0 });
-  const own = resolveKeys(parseGrid(flags.set), opened.parameters);
-  const tooMany = isSweep ? undefined : Object.keys(own).find((key) => own[key]!.length > 1);
+  const flagGrid = resolveKeys(parseGrid(flags.set), opened.parameters);
+  const tooMany = isSweep ? undefined : Object.keys(flagGrid).find((key) => flagGrid[key]!.length > 1);
   if (tooMany !== undefined) {
     throw new AmpError(
       'AMP-1502',
@@ -227,8 +227,11 @@ async function runScenario(
     });
   }
   const grid = isSweep
-    ? { ...opened.sweep, ...own }
-    : { ...own, ...(command === 'ablate' && { variant: listVariants(opened, onePoint(flags.set), flags) }) };
+    ? { ...opened.sweep, ...flagGrid }
+    : {
+        ...flagGrid,
+        ...(command === 'ablate' && { variant: listVariants(opened, onePoint(flags.set), flags) }),
+      };
   const seeds = flags.seeds ?? opened.seeds;
   const folder = flags.out ?? join('sim-out', opened.name);
   const file = { ...opened, sweep: {} };

@@ -34,19 +34,22 @@ export function surveyDeployments(flags: NodeChoice): Promise<Survey> {
 }
 
 export async function showDeployments(flags: NodeChoice): Promise<void> {
-  const found = await surveyDeployments(flags);
-  const ok = found.problems.length === 0 && found.deployments.every(({ state }) => state !== 'degraded');
+  const deploymentSurvey = await surveyDeployments(flags);
+  const ok =
+    deploymentSurvey.problems.length === 0 &&
+    deploymentSurvey.deployments.every(({ state }) => state !== 'degraded');
   if (!ok) process.exitCode = exitCodes.failure;
-  const report = found.deployments.length === 0 ? undefined : await readAgentsUsage(flags);
-  const deployed = new Set(found.deployments.flatMap(({ replicas }) => listAgentNames(replicas)));
+  const report = deploymentSurvey.deployments.length === 0 ? undefined : await readAgentsUsage(flags);
+  const deployed = new Set(deploymentSurvey.deployments.flatMap(({ replicas }) => listAgentNames(replicas)));
   const usage = report?.usage.filter(({ agent = '' }) => deployed.has(agent)) ?? [];
-  if (flags.json === true) return print(json({ ok, ...found, usage }));
+  if (flags.json === true) return print(json({ ok, ...deploymentSurvey, usage }));
 
-  printDeployments(found, usage);
+  printDeployments(deploymentSurvey, usage);
   if (report !== undefined) for (const line of listUsageGaps(report)) print(`note   ${line}`);
-  if (found.deployments.length === 0 && ok) print('Nothing is deployed.');
-  if (found.hosts.length === 0) return print('No host answers. "ampmesh deploy invite" admits some.');
-  const rows = found.hosts.map(({ machine, pass, labels, deployer }) => [
+  if (deploymentSurvey.deployments.length === 0 && ok) print('Nothing is deployed.');
+  if (deploymentSurvey.hosts.length === 0)
+    return print('No host answers. "ampmesh deploy invite" admits some.');
+  const rows = deploymentSurvey.hosts.map(({ machine, pass, labels, deployer }) => [
     machine,
     pass,
     labels.join(', '),

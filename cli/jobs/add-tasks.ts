@@ -138,34 +138,34 @@ export async function addTasks(name: string, said: readonly string[], flags: Add
         toldAtMs = Date.now();
         note(`Added ${texts.length - tasks.length} of ${texts.length}.`);
       }
-      const some = tasks.splice(0, flags.files === true ? withFilesAtOnce : addedAtOnce);
+      const nextTasks = tasks.splice(0, flags.files === true ? withFilesAtOnce : addedAtOnce);
       const carried = await Promise.all(
-        some.map(async ({ own }) =>
+        nextTasks.map(async ({ own }) =>
           own === undefined ? files : [await uploads.execute(() => upload(agent, own)), ...files],
         ),
       );
       const added = await Promise.allSettled(
-        some.map(({ value, label, id: own }, at) =>
+        nextTasks.map(({ value, label, id: own }, at) =>
           queue.add(value, { ...terms, id: own, after, keys, delayMs, files: carried[at], label }),
         ),
       );
       const ids = added.flatMap((outcome) => (outcome.status === 'fulfilled' ? [outcome.value] : []));
       const failure = added.find((outcome) => outcome.status === 'rejected');
       if (id !== undefined && failure === undefined) {
-        await refuseOtherValue(new QueueLink(agent, queue.name, init), queue, id, some[0]!.value);
+        await refuseOtherValue(new QueueLink(agent, queue.name, init), queue, id, nextTasks[0]!.value);
       }
       if (flags.wait === true) awaited.push(...ids);
       const unfinished = failure === undefined ? [] : awaited;
       const shown = flags.wait !== true ? ids : unfinished;
       for (const taskId of shown) print(flags.json === true ? json({ id: taskId }) : taskId);
       if (failure === undefined) continue;
-      const storedCount = texts.length - tasks.length - some.length + ids.length;
+      const storedCount = texts.length - tasks.length - nextTasks.length + ids.length;
       const doubt = isPassing(failure.reason)
         ? ' Up to 500 more may have been stored without a confirmation.'
         : '';
       if (texts.length > 1) {
         note(
-          `Stored ${storedCount} of ${texts.length} tasks, whose ids are printed. Value number ${texts.length - tasks.length - some.length + added.indexOf(failure) + 1} is the first that failed.${doubt} ${flags.unique === true ? 'Repeat the command to add the rest. A value whose task you have deleted would be added again, so leave those out.' : 'Repeating the command would add the stored tasks again; --unique prevents that from the start.'}`,
+          `Stored ${storedCount} of ${texts.length} tasks, whose ids are printed. Value number ${texts.length - tasks.length - nextTasks.length + added.indexOf(failure) + 1} is the first that failed.${doubt} ${flags.unique === true ? 'Repeat the command to add the rest. A value whose task you have deleted would be added again, so leave those out.' : 'Repeating the command would add the stored tasks again; --unique prevents that from the start.'}`,
         );
       }
       throw failure.reason;

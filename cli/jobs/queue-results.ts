@@ -32,8 +32,8 @@ export async function printResults(asked: Asked): Promise<void> {
 
   async function printNew(done: readonly string[]): Promise<void> {
     for (const ids = done.filter((taskId) => !kept.has(taskId)); ids.length > 0;) {
-      const some = ids.splice(0, fetchedAtOnce);
-      const fetching = some
+      const nextIds = ids.splice(0, fetchedAtOnce);
+      const fetching = nextIds
         .filter((taskId) => !printed.has(taskId))
         .map((taskId) => fetchEnded(queue, taskId));
       for (const ended of await Promise.all(fetching)) {
@@ -47,12 +47,12 @@ export async function printResults(asked: Asked): Promise<void> {
       }
       if (flags.delete !== true) continue;
       await flushOutput();
-      const left = await queue.remove(some);
+      const left = await queue.remove(nextIds);
       if (left.length > 0 && kept.size === 0 && flags.wait === true) {
         note(`Some results are printed but not deleted. ${keptReason}`);
       }
       for (const taskId of left) kept.add(taskId);
-      for (const taskId of some) printed.delete(taskId);
+      for (const taskId of nextIds) printed.delete(taskId);
     }
   }
 

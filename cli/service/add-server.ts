@@ -57,13 +57,13 @@ export function refuseServerFlags(flags: object): void {
  * tried first, so that a mistake is reported at once.
  */
 export async function readServerPart(target: string | undefined, flags: ServerFlags) {
-  const own = [...commonFlags, ...(flags.mcp === undefined ? modelFlags : [...toolFlags, 'daily'])];
-  if (flags.mcp === undefined) own.push(...(flags.serve === undefined ? ['force'] : serveFlags));
+  const allowedFlags = [...commonFlags, ...(flags.mcp === undefined ? modelFlags : [...toolFlags, 'daily'])];
+  if (flags.mcp === undefined) allowedFlags.push(...(flags.serve === undefined ? ['force'] : serveFlags));
   if (flags.mcp === undefined && flags.daily !== undefined) {
     refuseFlag('daily', 'a model server. Use --person-budget with --per day');
   }
   refuseFlag(
-    listGiven(flags).find((name) => !own.includes(name)),
+    listGiven(flags).find((name) => !allowedFlags.includes(name)),
     'this kind of server',
   );
   if ((flags.mcp ?? flags.serve) !== undefined && target !== undefined) {
@@ -78,7 +78,9 @@ export async function readServerPart(target: string | undefined, flags: ServerFl
   const keptKey = flags.key === undefined && earlier?.key !== undefined && { key: earlier.key };
   const entry = earlier === undefined ? given : keepOptions(name, earlier, { ...given, ...keptKey });
   if (flags.serve === undefined) await tryServer(name, entry, flags);
-  const kept = Object.keys(earlier ?? {}).filter((field) => own.includes(field) && !(field in given));
+  const kept = Object.keys(earlier ?? {}).filter(
+    (field) => allowedFlags.includes(field) && !(field in given),
+  );
   if (kept.length > 0 && flags.json !== true) {
     note(
       `${name} keeps its ${kept.map(toFlag).join(', ')}. To drop an option, run "ampmesh remove ${name}" and add it again.`,

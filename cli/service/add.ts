@@ -281,13 +281,13 @@ export async function addCommand(first: string, typed: AddFlags): Promise<void> 
   const given = process.argv.slice(process.argv.indexOf('add') + 1);
   const isValue = (at: number) => ['--name', '--env', '--with', '--daily'].includes(given[at - 1] ?? '');
   const words = given.slice(given.findIndex((word, at) => word === first && !isValue(at)));
-  const own = words.includes('--') ? words.slice(0, words.indexOf('--')) : words;
-  const [, verb, subject] = own;
+  const commandWords = words.includes('--') ? words.slice(0, words.indexOf('--')) : words;
+  const [, verb, subject] = commandWords;
   const isAgentRun = first === 'agent' && verb === 'run';
   if (first !== 'land' && verb !== 'serve' && !isAgentRun) {
     throw new AmpError('AMP-1502', 'A service can run "queue serve", "land", "agent run" and "agent serve".');
   }
-  if (own.some((word) => /^--(env|with|daily|token)(=|$)/.test(word))) {
+  if (commandWords.some((word) => /^--(env|with|daily|token)(=|$)/.test(word))) {
     throw new AmpError(
       'AMP-1502',
       `Put --env, --with and --daily before "${first}", and give a token as --token-file.`,
@@ -300,7 +300,7 @@ export async function addCommand(first: string, typed: AddFlags): Promise<void> 
     throw new AmpError('AMP-1502', `Those flags are for a folder. They do not restrict "${first}".`);
   }
   await saveVariables(flags.env);
-  await saveSecretsNamedIn(JSON.stringify(own));
+  await saveSecretsNamedIn(JSON.stringify(commandWords));
   const base = first !== 'land' && subject?.startsWith('-') === false ? basename(subject) : first;
   await addWords(words, base, flags);
 }

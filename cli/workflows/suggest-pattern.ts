@@ -81,24 +81,24 @@ const scoreMin = 0.3;
 
 /** Adds a review, an approval and an undo to a pattern's steps where the goal calls for them. */
 function addSafeguards(goal: string, steps: Pattern['steps']): Pattern['steps'] {
-  const all = { ...steps };
-  const last = () => Object.keys(all).at(-1)!;
+  const allSteps = { ...steps };
+  const last = () => Object.keys(allSteps).at(-1)!;
   const isGated = /\b(approv|sign.?off|confirm|permission|ask me|my ok)/i.test(goal);
   const isUndone = /\b(undo|roll\w* (it )?back|rollback|revers|revert|withdraw|take (it )?back)/i.test(goal);
   if (/\b(review|proofread)/i.test(goal) && steps !== patterns.team!.steps) {
-    all.check = { review: last(), by: 'Reviews work' };
+    allSteps.check = { review: last(), by: 'Reviews work' };
   }
-  if (isGated) all.approve = { person: 'Go ahead?', after: last() };
+  if (isGated) allSteps.approve = { person: 'Go ahead?', after: last() };
   if (isGated || isUndone) {
-    all.act = {
+    allSteps.act = {
       ask: 'Carry it out',
       who: 'Carries it out',
       after: last(),
       ...(isUndone && { undo: 'Take it back' }),
     };
   }
-  if (isUndone) all.next = { ask: 'Do what follows', who: 'Does what follows', after: 'act' };
-  return all;
+  if (isUndone) allSteps.next = { ask: 'Do what follows', who: 'Does what follows', after: 'act' };
+  return allSteps;
 }
 
 export function suggestPattern(goal: string, past: readonly PastRun[]) {

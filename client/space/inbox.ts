@@ -76,7 +76,7 @@ export function openInbox(agent: Agent, init: InboxInit = {}): ContextInbox {
   const listeners = new Set<() => void>();
   const goals = new Map<string, string>();
   /** Ids of this agent's messages, and of its current awards and tasks. */
-  const own = new Set<string>();
+  const ownIds = new Set<string>();
   let toldCount = 0;
 
   function receive(message: Delivered): void {
@@ -87,14 +87,14 @@ export function openInbox(agent: Agent, init: InboxInit = {}): ContextInbox {
     if (message.type === 'broadcast' && message.job === true && space !== undefined) {
       remember(goals, space, message.query);
     }
-    if (isForMe && message.type === 'award') for (const id of [message.id, message.task]) keep(own, id);
+    if (isForMe && message.type === 'award') for (const id of [message.id, message.task]) keep(ownIds, id);
     const text = textOf(message);
     notice({
       id: message.id,
       space,
       kind: message.type,
       text,
-      isPinned: isForMe || isAboutOwn(message, own),
+      isPinned: isForMe || isAboutOwn(message, ownIds),
       message,
     });
   }
@@ -138,9 +138,9 @@ export function openInbox(agent: Agent, init: InboxInit = {}): ContextInbox {
   const endings = [
     agent.on('message', receive),
     agent.on('sent', (message) => {
-      keep(own, message.id);
+      keep(ownIds, message.id);
       if (!endsTask.has(message.type) || !('task' in message)) return;
-      own.delete(message.task);
+      ownIds.delete(message.task);
     }),
   ];
   return {

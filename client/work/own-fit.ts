@@ -146,8 +146,8 @@ async function isForAgent(
   const chosen = asked.to === agent.did ? asked.ext?.chosen : undefined;
   const hasFittingSkill = async () => {
     const query = asked.query.slice(0, 500).toWellFormed();
-    const skills = await findOwnSkills(agent, [query], min).catch(() => []);
-    return skills.length > 0;
+    const fittingSkills = await findOwnSkills(agent, [query], min).catch(() => []);
+    return fittingSkills.length > 0;
   };
   const isGuessed = chosen === 'by-guess' && min <= fitMin;
   const isChosen = chosen === 'by-name' || (isGuessed && (isPure || (await hasFittingSkill())));

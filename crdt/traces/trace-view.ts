@@ -107,12 +107,12 @@ export class TraceView {
   }
 
   private applyChange({ author, key, value, mark }: EntryChange): void {
-    const own = this.byAuthor.get(author) ?? new Map<string, Mark>();
-    this.byAuthor.set(author, own);
-    const old = own.get(key);
+    const authorMarks = this.byAuthor.get(author) ?? new Map<string, Mark>();
+    this.byAuthor.set(author, authorMarks);
+    const old = authorMarks.get(key);
     if (old !== undefined) {
       this.noteChange(old.body.location);
-      own.delete(key);
+      authorMarks.delete(key);
       this.byLocation.get(old.body.location)?.delete(`${author}/${key}`);
       if (this.byLocation.get(old.body.location)?.size === 0) {
         this.byLocation.delete(old.body.location);
@@ -124,7 +124,7 @@ export class TraceView {
     if (body === undefined || key !== traceKey(body.location, body.kind)) return;
     const made = { author, key, body };
     this.noteChange(body.location);
-    own.set(key, made);
+    authorMarks.set(key, made);
     if (body.amount < 0) this.inhibited.add(body.location);
     if (!this.byLocation.has(body.location)) {
       this.locations.splice(this.placeOf(body.location), 0, body.location);

@@ -22,7 +22,7 @@ export function countToleratedKeeperLosses(keeping: ReplicationModule): number |
 }
 
 export function findKeeperProblems(keeping: ReplicationModule): readonly Problem[] {
-  const found = [
+  const keeperProblems = [
     findSilentKeepers,
     findPendingRestore,
     findSecondGroups,
@@ -31,14 +31,14 @@ export function findKeeperProblems(keeping: ReplicationModule): readonly Problem
     findPartitionProblems,
   ].flatMap((find) => find(keeping));
   const machine = keeping.made?.machine;
-  if (machine?.isStale !== true || keeping.isSeekingLeader) return found;
+  if (machine?.isStale !== true || keeping.isSeekingLeader) return keeperProblems;
   if (machine.group?.external !== undefined && machine.external === undefined) {
     return [{ kind: 'keepers', level: 'fault', ...missingWorkStore }, ...findSecondGroups(keeping)];
   }
-  if (found.some(({ level }) => level === 'fault')) return found;
+  if (keeperProblems.some(({ level }) => level === 'fault')) return keeperProblems;
   const what = 'Jobs and queues are stopped: no leader has been heard since the last restart.';
   const todo = `Start the nodes that store them: ${machine.group?.names?.join(', ') ?? 'the keepers'}. If they are lost, follow "Lost quorum" in docs/runbooks.md.`;
-  return [{ kind: 'keepers', level: 'fault', what, todo }, ...found];
+  return [{ kind: 'keepers', level: 'fault', what, todo }, ...keeperProblems];
 }
 
 /** A node becomes the only keeper when it creates the first queue alone, or when it is the last of its mesh to stop. */

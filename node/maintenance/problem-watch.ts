@@ -43,24 +43,28 @@ export function watchProblems(
     labelNames: ['kind', 'level'],
     registers: [registry],
   });
-  const told = new Map<string, Problem & { unseenChecks: number; wasFault: boolean }>();
+  const reportedProblems = new Map<string, Problem & { unseenChecks: number; wasFault: boolean }>();
 
   function check(): void {
     const problems = list();
     for (const problem of problems) {
       const { kind, level, ...rest } = problem;
       const key = `${kind} ${problem.peer}`;
-      const before = told.get(key);
+      const before = reportedProblems.get(key);
       const isFault = level === 'fault';
       if (before === undefined || (isFault && !before.wasFault)) {
         events.note({ kind: 'problem', problem: kind, isFault, ...rest });
       }
-      told.set(key, { ...problem, unseenChecks: 0, wasFault: isFault || before?.wasFault === true });
+      reportedProblems.set(key, {
+        ...problem,
+        unseenChecks: 0,
+        wasFault: isFault || before?.wasFault === true,
+      });
     }
     // While the node is isolated, do not report its other problems as resolved.
-    for (const [key, toldProblem] of problems.some(({ kind }) => kind === 'alone') ? [] : told) {
+    for (const [key, toldProblem] of problems.some(({ kind }) => kind === 'alone') ? [] : reportedProblems) {
       if (toldProblem.unseenChecks++ < resolvedChecks) continue;
-      told.delete(key);
+      reportedProblems.delete(key);
       events.note({
         kind: 'problem-over',
         problem: toldProblem.kind,

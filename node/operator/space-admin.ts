@@ -79,9 +79,9 @@ export function createSpaceAdmin(peer: MeshPeer, mesh: Pick<MembershipAdmin, 'na
         : found;
     },
     async change(space: string, wanted: z.infer<typeof spaceChangeSchema>): Promise<Checked<SpaceChanged>> {
-      const found = find(space);
-      if (!found.ok) return found;
-      const owners = found.value.owners as Did[];
+      const foundSpace = find(space);
+      if (!foundSpace.ok) return foundSpace;
+      const owners = foundSpace.value.owners as Did[];
       const [owner] = owners.flatMap((did) => peer.local.get(did) ?? []);
       if (owner === undefined) {
         const nodes = owners
@@ -95,7 +95,7 @@ export function createSpaceAdmin(peer: MeshPeer, mesh: Pick<MembershipAdmin, 'na
       const member =
         wanted.remove === undefined
           ? accept(undefined)
-          : findByNameOrDid(describe(found.value).members, wanted.remove, 'AMP-1420');
+          : findByNameOrDid(describe(foundSpace.value).members, wanted.remove, 'AMP-1420');
       if (!member.ok) return member;
       const done = await new Promise<Checked<Moderated>>((resolve) =>
         peer.agents.moderate(owner, { ...wanted, space, remove: member.value }, resolve),

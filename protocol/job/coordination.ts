@@ -93,8 +93,8 @@ function planLead({ view, self, members, nowMs }: CoordinationFacts): Coordinati
     .filter((intention) => intention.about.includes(coordinate))
     .map((intention) => intention.untilMs);
   const vacantAtMs = ends.at(-1) ?? (place === 0 ? nowMs : view.lastEntryAt);
-  const vacancyMs = holder === undefined ? vacantAtMs : leaseEndMs(view, holder, nowMs);
-  const dueMs = holder === self ? vacancyMs - 0.7 * leadLeaseMs : vacancyMs + place * leadPlaceMs;
+  const freeAtMs = holder === undefined ? vacantAtMs : leaseEndMs(view, holder, nowMs);
+  const dueMs = holder === self ? freeAtMs - 0.7 * leadLeaseMs : freeAtMs + place * leadPlaceMs;
   if (nowMs >= dueMs) return { lease: 'take', isHolder: true, nextLookAtMs: nowMs + renewedMs };
   return { lease: undefined, isHolder: holder === self, nextLookAtMs: dueMs };
 }

@@ -76,8 +76,8 @@ export function coversRule(outer: AudienceRule, inner: AudienceRule): boolean {
 
 export function isSamePerson(a: Pick<Identity, 'signer' | 'person'>, b: Identity): boolean {
   const hasSameSigner = a.signer !== undefined && a.signer === b.signer;
-  const hasSameName = a.person !== undefined && a.person === b.person;
-  return hasSameSigner || hasSameName;
+  const hasSamePersonName = a.person !== undefined && a.person === b.person;
+  return hasSameSigner || hasSamePersonName;
 }
 
 /** An agent without a credential does not label the data that it derives, so such an agent is on no list. */

@@ -20,20 +20,20 @@ export function answerAboutTask(
   id: string,
   atMs: number,
 ): Checked<QueueAnswer> {
-  const found = book.find(id);
+  const foundTask = book.find(id);
   const isWorkers = call.request.do === 'retry' && isStateOwner(book, call);
-  const isVisible = found !== undefined && (isWorkers || maySee(call, found));
+  const isVisible = foundTask !== undefined && (isWorkers || maySee(call, foundTask));
   if (!isVisible) {
     const what = book.name === jobsQueue ? `job ${id} of this key` : `task ${id} in the queue ${book.name}`;
     return refuse('AMP-2002', `There is no ${what}.`, 'with.id');
   }
-  const isResent = call.request.do === 'retry' && found.state === 'dead';
-  const isAllowed = isOwnTask(call, found) || mayForAll(call) || isResent || isWorkers;
+  const isResent = call.request.do === 'retry' && foundTask.state === 'dead';
+  const isAllowed = isOwnTask(call, foundTask) || mayForAll(call) || isResent || isWorkers;
   if (!isAllowed) {
     return refuse('AMP-1212', `Only its owner or an operator may ${call.request.do} ${id}.`, 'do');
   }
-  const isSettled = found.changedBy === call.ticket || call.request.do === 'show';
-  const obstacle = isSettled ? undefined : change(book, call, book.load(found), atMs);
+  const isSettled = foundTask.changedBy === call.ticket || call.request.do === 'show';
+  const obstacle = isSettled ? undefined : change(book, call, book.load(foundTask), atMs);
   if (obstacle !== undefined) return refuse('AMP-2004', `${id} ${obstacle}.`);
   const task = book.find(id)!;
   const showsCheckpoint = book.name === flowsQueue || task.stage !== undefined;

@@ -181,10 +181,12 @@ export class Leadership implements LogLeader {
     const facts = this.#describeKeepers(known);
     const { add, remove } = planKeepers(facts);
     // A new leader first waits to learn which followers are there.
-    const isKnown =
+    const knowsFollowers =
       this.#tick >= keeperTicks.heartbeat ||
       keepers.every((node) => this.#followers.get(node)?.stored !== -1 || known.hasLeft(node));
-    this.released = facts.leaving.filter((node) => (isKnown && remove === undefined) || known.hasLeft(node));
+    // Leaving nodes are released once no keeper has to be removed. A node that has already left is released at once.
+    const mayReleaseAll = knowsFollowers && remove === undefined;
+    this.released = facts.leaving.filter((node) => mayReleaseAll || known.hasLeft(node));
     if (this.#learner !== undefined && this.#learner !== add) this.#followers.delete(this.#learner);
     this.#learner = add;
     if (remove !== undefined) {

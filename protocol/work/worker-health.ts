@@ -83,33 +83,36 @@ export class WorkerHealth {
 
   /** Returns whether the result counts against the worker. `isExpired`: the work was abandoned at its deadline. */
   end(worker: string, work: unknown, end: WorkEnd, atMs: number, isExpired = false): boolean {
-    const own = this.#workers.get(worker);
-    const open = own?.open.get(work);
-    if (own === undefined || open === undefined) return false;
-    own.open.delete(work);
+    const workerState = this.#workers.get(worker);
+    const open = workerState?.open.get(work);
+    if (workerState === undefined || open === undefined) return false;
+    workerState.open.delete(work);
     if (end === 'skipped') return false;
 
     const tookMs = atMs - open.startedAtMs;
-    if (this.#areUnlike && end === 'done') own.peakMs ||= tookMs;
+    if (this.#areUnlike && end === 'done') workerState.peakMs ||= tookMs;
     // A success cannot be slow while there is nothing to compare it with.
     const unknownMs = end === 'done' ? Infinity : late.unknownMs;
-    const lateness = tookMs <= late.msMin ? 0 : tookMs / (this.#findLateMs(own, open) ?? unknownMs);
+    const lateness = tookMs <= late.msMin ? 0 : tookMs / (this.#findLateMs(workerState, open) ?? unknownMs);
     // A deadline may be shorter than the time after which work is late.
-    const hasHung = isExpired && open.promisedMs === undefined && tookMs > this.#findPeakMs(own, own.peakMs);
+    const hasHung =
+      isExpired &&
+      open.promisedMs === undefined &&
+      tookMs > this.#findPeakMs(workerState, workerState.peakMs);
     if (end === 'abandoned' && lateness <= 1 && !hasHung) return false;
 
     const isBad = end !== 'done' || lateness > 1;
     // Each further sample of a worker that hangs costs a whole timeout, so a very late one counts twice.
-    this.#count(own, isBad, lateness > 3 ? 2 : 1, atMs);
+    this.#count(workerState, isBad, lateness > 3 ? 2 : 1, atMs);
     if (end === 'done') {
-      own.succeededAtMs = atMs;
+      workerState.succeededAtMs = atMs;
       const skewsPeak = this.#areUnlike && isBad;
-      if (!skewsPeak) own.peakMs = Math.max(tookMs, fading * own.peakMs, 1);
+      if (!skewsPeak) workerState.peakMs = Math.max(tookMs, fading * workerState.peakMs, 1);
     }
 
-    if (isBad && own.suspicion >= suspicionMax && !isResting(own, atMs)) {
+    if (isBad && workerState.suspicion >= suspicionMax && !isResting(workerState, atMs)) {
       startRest(
-        own,
+        workerState,
         end === 'done'
           ? { reason: 'slow', slowdown: Math.round(late.ofPeers * lateness) }
           : { reason: 'failing' },

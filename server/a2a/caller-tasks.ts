@@ -180,9 +180,13 @@ export function openCallerTasks(caller: IntegrationCaller, webhookHosts: readonl
       const { id, contextId, worker: to, question, needsAward = false } = task;
       const fencing = (task.fencing ?? 1) + Number(needsAward);
       const files = [...(task.files ?? []), ...attachments].slice(-limits.attachmentsMax);
-      const said = Message.toJSON({ ...message, parts, taskId: id, contextId }) as object;
-      if (isNew) book.rows.put({ ...task, history: [said] });
-      else book.change(id, { history: [...task.history, said], ...(to === undefined && { job: makeId() }) });
+      const messageJson = Message.toJSON({ ...message, parts, taskId: id, contextId }) as object;
+      if (isNew) book.rows.put({ ...task, history: [messageJson] });
+      else
+        book.change(id, {
+          history: [...task.history, messageJson],
+          ...(to === undefined && { job: makeId() }),
+        });
       if (to !== undefined && (needsAward || attachments.length > 0)) {
         book.change(id, { needsAward: false, fencing, files });
       }
@@ -210,7 +214,7 @@ export function openCallerTasks(caller: IntegrationCaller, webhookHosts: readonl
           return void runForPayer(payer, () => runJob(book.find(id), asked)).catch(caller.onProblem);
         }
         const turn = needsAward
-          ? { content: formatHistory([...task.history, said]), attachments: files }
+          ? { content: formatHistory([...task.history, messageJson]), attachments: files }
           : { id };
         const sent =
           isNew || needsAward

@@ -41,20 +41,20 @@ export function accessOfCall(response: Response): Access {
 
 export function openCallers(host: IntegrationHost) {
   const file = openSqliteStore({ file: join(host.data, 'doors.sqlite'), survivesFullDisk: true });
-  const all = fromStore(file);
+  const sharedStore = fromStore(file);
   /** The least recently used first. */
   const visits = new Map<string, Visit>();
 
   async function identify(owner: string, name: string, token: string): Promise<IntegrationCaller> {
     const fresh = await (await createAgentKey()).export();
-    if (all.load(owner, name) === undefined) all.save(owner, name, fresh);
+    if (sharedStore.load(owner, name) === undefined) sharedStore.save(owner, name, fresh);
     const own = (bucket: string) => `${owner}/${name}/${bucket}`;
     const store: AgentStore = {
-      load: (bucket, key) => all.load(own(bucket), key),
-      save: (bucket, key, value) => all.save(own(bucket), key, value),
-      keys: (bucket) => all.keys(own(bucket)),
+      load: (bucket, key) => sharedStore.load(own(bucket), key),
+      save: (bucket, key, value) => sharedStore.save(own(bucket), key, value),
+      keys: (bucket) => sharedStore.keys(own(bucket)),
     };
-    const key = await readAgentKey(all.load(owner, name)!);
+    const key = await readAgentKey(sharedStore.load(owner, name)!);
     return {
       name,
       key,

@@ -69,8 +69,8 @@ const sourcesRule =
 export function createAssistantServer(init: McpServerInit): McpServer {
   const { assistant, access, disk, openBoard, notices = [], label = assistant.label } = init;
   const { hasShortList } = assistant;
-  const own = { ...mcpTools, ...init.noteTools, ...(openBoard && createBoardTools(openBoard)) };
-  const tools = hasShortList ? { ...own, more: createMoreTool(own) } : own;
+  const fullTools = { ...mcpTools, ...init.noteTools, ...(openBoard && createBoardTools(openBoard)) };
+  const tools = hasShortList ? { ...fullTools, more: createMoreTool(fullTools) } : fullTools;
   const server = new McpServer(
     { name: 'ampmesh', version },
     {
@@ -94,7 +94,7 @@ export function createAssistantServer(init: McpServerInit): McpServer {
         .finally(assistant.noteCall());
       init.afterCall?.();
       const called = name === 'more' ? String(given.tool) : name;
-      const isUnchecked = !fieldsOf(fieldsOf(own)[called]).isReadOnly && !checkedTools.includes(called);
+      const isUnchecked = !fieldsOf(fieldsOf(fullTools)[called]).isReadOnly && !checkedTools.includes(called);
       const reminders = isUnchecked && label.read().length > 0 ? [privateReminder] : [];
       if ('content' in lines) {
         return {

@@ -133,11 +133,12 @@ async function showAfterWait(
  */
 export async function requireResults(
   runs: Runs,
-  said: string,
+  idOrName: string,
   init?: Parameters<Runs['results']>[1],
 ): Promise<RunShown> {
-  const run = await runs.show(said, ['batch']);
+  const run = await runs.show(idOrName, ['batch']);
   if (run.kind === 'batch' && run.batch.shards !== undefined) {
+    // Reading the first result reveals a problem with the folder.
     await runs.results(run.id, init)[Symbol.asyncIterator]().next();
   }
   return run;

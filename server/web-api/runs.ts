@@ -69,13 +69,13 @@ export async function listRuns(
   viewer: PageViewer,
 ): Promise<readonly ListedRun[]> {
   if (observability.peer.keeping.made === undefined) return [];
-  const own = await open(observability, viewer);
-  const all = await own.runs.list();
+  const viewerRuns = await open(observability, viewer);
+  const allRuns = await viewerRuns.runs.list();
 
   async function addBudget(run: RunSummary): Promise<ListedRun> {
-    const known = own.ended.find(({ id, endedAt }) => id === run.id && endedAt === run.endedAt);
+    const known = viewerRuns.ended.find(({ id, endedAt }) => id === run.id && endedAt === run.endedAt);
     if (known !== undefined) return known;
-    const { batch } = (await own.runs.show(run.id, ['batch'])) as RunShown & { kind: 'batch' };
+    const { batch } = (await viewerRuns.runs.show(run.id, ['batch'])) as RunShown & { kind: 'batch' };
     return {
       ...run,
       budget: batch.budget,
@@ -85,13 +85,13 @@ export async function listRuns(
   }
 
   const latest = await Promise.all(
-    all
+    allRuns
       .filter(({ kind }) => kind === 'batch')
       .slice(0, budgetsMax)
       .map(addBudget),
   );
-  own.ended = latest.filter(({ endedAt }) => endedAt !== undefined);
-  return all.map((run) => latest.find(({ id }) => id === run.id) ?? run);
+  viewerRuns.ended = latest.filter(({ endedAt }) => endedAt !== undefined);
+  return allRuns.map((run) => latest.find(({ id }) => id === run.id) ?? run);
 }
 
 export async function showRun(

@@ -75,8 +75,8 @@ export function openSkillCalls(delegate: Delegate, ownerKey: () => Promise<Agent
   }
 
   async function start({ act: _, skill: name, input, ...options }: SkillCallAct & { act: 'call' }) {
-    const own = await connect();
-    const skill = await own.find(name);
+    const skillCaller = await connect();
+    const skill = await skillCaller.find(name);
     makeRoom();
 
     const id = makeId();
@@ -106,7 +106,7 @@ export function openSkillCalls(delegate: Delegate, ownerKey: () => Promise<Agent
       update({ items: [...items, ...added], itemCount: itemCount + 1 });
     }
 
-    const output = own.call(
+    const output = skillCaller.call(
       skill,
       input,
       {

@@ -82,7 +82,7 @@ export function ClaimView({
     )
     .map((other) => other.id);
   const spokes = listSpokes({ space, claim, relations, rivals, textOf, nameOf });
-  const own = claim.attestations.find(({ author }) => author === me)?.stance ?? 'abstain';
+  const ownStance = claim.attestations.find(({ author }) => author === me)?.stance ?? 'abstain';
   const pro = claim.attestations.filter(({ stance }) => stance === 'support').length;
   const contra = claim.attestations.filter(({ stance }) => stance === 'dispute').length;
   const isAllCounted = pro === claim.support && contra === claim.dispute;
@@ -158,7 +158,7 @@ export function ClaimView({
               buttons: {
                 support: 'Support',
                 dispute: 'Dispute',
-                ...(own !== 'abstain' && { abstain: 'Withdraw' }),
+                ...(ownStance !== 'abstain' && { abstain: 'Withdraw' }),
               },
               onSend: (act, fields) =>
                 doAct({
@@ -168,7 +168,7 @@ export function ClaimView({
                   evidence: textIn(fields, 'evidence'),
                 }),
             },
-            own !== 'abstain' && para('', strong(`You ${own} this claim.`)),
+            ownStance !== 'abstain' && para('', strong(`You ${ownStance} this claim.`)),
             labelled('Your reason or evidence', { name: 'evidence', rows: 2, maxLength: 256 }),
           ),
         ),

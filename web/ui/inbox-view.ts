@@ -63,7 +63,7 @@ export function InboxView({
   const nameOf = useNames(me.may.includes('ask'));
   const lasting = useLasting(approvals);
   const hiddenCount = waitingCount - approvals.length - questions.length - inbox.length;
-  const told = {
+  const permissionNotice = {
     default: button(
       'Notify me in this browser',
       () => void Notification.requestPermission().then(setAllowed),
@@ -136,7 +136,7 @@ export function InboxView({
           ),
         card(
           'Notifications',
-          para('', told),
+          para('', permissionNotice),
           small(
             'For notifications by webhook or e-mail, use the node’s settings notifyUrl and notifyCommand.',
           ),

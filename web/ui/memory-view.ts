@@ -44,13 +44,13 @@ export function MemoryPage({ space, text }: { readonly space: string; readonly t
     isWide && { what: 'in-jobs', text, filter: { space, min: 0 } },
     'slow',
   );
-  const all = [...(found ?? []).map((claim) => ({ ...claim, space })), ...(inJobs.value ?? [])]
+  const rankedClaims = [...(found ?? []).map((claim) => ({ ...claim, space })), ...(inJobs.value ?? [])]
     .filter(({ score = 1 }) => score >= matchMin)
     .sort((a, b) => (b.score ?? 0) - (a.score ?? 0));
   const conflicts =
     useMemory<ClaimConflict>({ what: 'conflicts', filter: { space, status: 'open' } }).value ?? [];
   const traces = useMemory<SensedMark>({ what: 'traces', filter: { space } }).value ?? [];
-  const [claims, more] = useFirst(all, 20);
+  const [claims, more] = useFirst(rankedClaims, 20);
   const [someConflicts, moreConflicts] = useFirst(conflicts, 4);
   function go(form: HTMLFormElement): void {
     const fields = new FormData(form);
@@ -88,7 +88,7 @@ export function MemoryPage({ space, text }: { readonly space: string; readonly t
         isWide &&
           para('quiet', 'The search covers the commons (the mesh-wide space) and the latest 30 jobs.'),
         found !== undefined &&
-          all.length === 0 &&
+          rankedClaims.length === 0 &&
           para('quiet', text === '' ? 'Nothing was written here yet.' : 'No claim matches this search.'),
         ul(
           'list',
@@ -103,7 +103,7 @@ export function MemoryPage({ space, text }: { readonly space: string; readonly t
         ),
         more ||
           cutNote(
-            all.filter((claim) => claim.space === space),
+            rankedClaims.filter((claim) => claim.space === space),
             'Search to find others.',
           ),
       ),

@@ -171,7 +171,7 @@ async function doTask(
       paths.filter((path) => !traced.has(path) && traced.add(path)),
     ).catch((error: unknown) => init.note(`No trace was left: ${reasonOf(error)}`));
   const timeout = AbortSignal.timeout(timeoutMs);
-  const said = await init
+  const workerReply = await init
     .work({
       task,
       prompt: writePrompt(task, conflicts),
@@ -213,9 +213,9 @@ async function doTask(
       text: oneLine(kept, queueLimits.noteLengthMax),
     });
   }
-  if (typeof said === 'object') return ask(lease, said.question);
+  if (typeof workerReply === 'object') return ask(lease, workerReply.question);
   if (commit === undefined) {
-    return ask(lease, `No file was changed. ${said.trim().slice(-900).toWellFormed()}`);
+    return ask(lease, `No file was changed. ${workerReply.trim().slice(-900).toWellFormed()}`);
   }
   await lease.end('release', { stage: stages.land });
   return 'handed in';

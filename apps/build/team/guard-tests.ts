@@ -120,10 +120,10 @@ async function findChangedScript(repository: string, base: string, commit: strin
 
 /** One line for each change from `base` to `tip` that deletes, rewrites or skips tests, or changes how they run. */
 export async function listWeakenedTests(repository: string, base: string, tip: string): Promise<string[]> {
-  const found: string[] = [];
+  const violations: string[] = [];
   for (const { commit, isMerge } of await listCommits(repository, base, tip)) {
     if (isMerge) continue;
-    const add = (what: string) => found.push(`${commit.slice(0, 12)} ${what}`);
+    const add = (what: string) => violations.push(`${commit.slice(0, 12)} ${what}`);
     const changes = await git(repository, [
       'diff-tree',
       '-r',
@@ -148,7 +148,7 @@ export async function listWeakenedTests(repository: string, base: string, tip: s
       }
     }
   }
-  return found;
+  return violations;
 }
 
 async function selectsTests(repository: string, commits: readonly string[], path: string): Promise<boolean> {

@@ -46,15 +46,17 @@ export async function leadBuild(lease: TaskLease, given: LeadInit): Promise<void
     const { commit } = branch;
     await fetchBranch(build.board, branch, repository);
     const report = await withWorkingCopy(repository, commit, signal, async (copy) => {
-      const found = await reviewBuild(build, builder, { copy, commit, signal });
+      const buildReview = await reviewBuild(build, builder, { copy, commit, signal });
       const isStuck =
-        found.checks.some(({ failure }) => failure) || found.tasks.some(({ state }) => state === 'failed');
+        buildReview.checks.some(({ failure }) => failure) ||
+        buildReview.tasks.some(({ state }) => state === 'failed');
       const { plans } = build.state;
-      if (!isStuck || plans.length > build.terms.replans || plans.at(-1)!.tasks.length === 0) return found;
-      const why = found.checks.find(({ failure }) => failure)?.failure ?? 'a task has failed';
+      if (!isStuck || plans.length > build.terms.replans || plans.at(-1)!.tasks.length === 0)
+        return buildReview;
+      const why = buildReview.checks.find(({ failure }) => failure)?.failure ?? 'a task has failed';
       note(`The lead plans again, because ${why}.`);
       const hasLanded = ({ boardId }: Build['tasks'][number]) =>
-        found.tasks.some(({ id, state }) => id === boardId && state === 'landed');
+        buildReview.tasks.some(({ id, state }) => id === boardId && state === 'landed');
       const earlier = {
         design: build.design,
         landed: build.tasks.filter(hasLanded).map(({ id }) => id),
@@ -62,7 +64,7 @@ export async function leadBuild(lease: TaskLease, given: LeadInit): Promise<void
           .filter((task) => !hasLanded(task))
           .flatMap(({ files, read }) => [...files, ...read]),
       };
-      const results = describeResults(build, found);
+      const results = describeResults(build, buildReview);
       try {
         const plan = await writePlan(builder, {
           terms: build.terms,
@@ -79,7 +81,10 @@ export async function leadBuild(lease: TaskLease, given: LeadInit): Promise<void
         if (!isErrorNamed(error, 'prompt-too-long', 'agent-budget-used-up', 'no-plan')) {
           throw error;
         }
-        return { ...found, missing: [...found.missing, `There is no new plan. ${reasonOf(error)}`] };
+        return {
+          ...buildReview,
+          missing: [...buildReview.missing, `There is no new plan. ${reasonOf(error)}`],
+        };
       }
     });
     if (report === undefined) continue;

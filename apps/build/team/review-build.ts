@@ -111,8 +111,8 @@ export async function reviewBuild(
   const counted = planned.filter(
     (task, at) => landed.has(task.boardId) || planned.findLastIndex(({ id }) => id === task.id) === at,
   );
-  const own = terms.tests.map(({ command }) => command);
-  const commands = [...own, ...counted.map(({ check }) => check)];
+  const userCommands = terms.tests.map(({ command }) => command);
+  const commands = [...userCommands, ...counted.map(({ check }) => check)];
   const ran = await runChecksAt(copy, commit, commands, {
     ...settings,
     setup: terms.setup,
@@ -166,7 +166,7 @@ export async function reviewBuild(
     missing,
     design,
     isComplete: missing.length === 0 && commands.every(passes),
-    checks: results.map((result) => ({ ...result, isUsers: own.includes(result.command) })),
+    checks: results.map((result) => ({ ...result, isUsers: userCommands.includes(result.command) })),
     changedTests: await listWeakenedTests(copy.path, terms.base, commit),
     unguarded: listUnguarded(terms.tests),
     planCount: build.state.plans.length,

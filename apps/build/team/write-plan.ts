@@ -67,7 +67,7 @@ export async function writePlan(builder: Builder, request: PlanRequest): Promise
     await runSetup(copy, setup, shell);
     await copy.ignoreUntracked();
   }
-  const said = await builder.converse(
+  const plannerReply = await builder.converse(
     {
       blocks: [
         `${instructions}\n${await describeWorkspace(builder, setup, shell)}`,
@@ -108,9 +108,12 @@ export async function writePlan(builder: Builder, request: PlanRequest): Promise
     },
     { request: goal, signal, account },
   );
-  const problem = plan === undefined ? readText(said) : undefined;
+  const problem = plan === undefined ? readText(plannerReply) : undefined;
   if (plan === undefined) {
-    throw new AmpError('AMP-2108', `The lead wrote no plan. ${problem} It said: ${oneLine(said, 500)}`);
+    throw new AmpError(
+      'AMP-2108',
+      `The lead wrote no plan. ${problem} It said: ${oneLine(plannerReply, 500)}`,
+    );
   }
   return plan;
 

@@ -54,8 +54,8 @@ const readManifest = (folder: string) => JSON.parse(readFileSync(join(folder, 'p
  */
 export async function prepareRelease(scratch: string, unpacked?: string): Promise<Release> {
   const { root, version } = readPackageInfo();
-  const own = unpacked ?? root;
-  const built = await buildIfClone(own, join(scratch, 'build'));
+  const releaseRoot = unpacked ?? root;
+  const built = await buildIfClone(releaseRoot, join(scratch, 'build'));
   const libraries = placeLibraries(root);
   const id = `${version}-${digestProgram(join(built, 'dist'), [...libraries.values()])}`;
 
@@ -76,7 +76,8 @@ export async function prepareRelease(scratch: string, unpacked?: string): Promis
     const launcher = `#!/bin/sh\nrelease=$(dirname "$(readlink -f "$0")")/..\nexec ${toCommand('"$release"')} "$@"\n`;
     writeFileSync(join(scratch, id, 'bin/ampmesh'), launcher, { mode: 0o755 });
 
-    for (const entry of ownEntries) link(join(entry === 'dist' ? built : own, entry), 'ampmesh', entry);
+    for (const entry of ownEntries)
+      link(join(entry === 'dist' ? built : releaseRoot, entry), 'ampmesh', entry);
     for (const [place, folder] of libraries) {
       for (const entry of readdirSync(folder)) {
         if (entry !== 'node_modules') link(join(folder, entry), 'ampmesh', place, entry);

@@ -160,10 +160,12 @@ export function shouldPrepare(self: string, facts: RolloutFacts): boolean {
 /** Returns this host's next steps. Called again when the steps are done, and after each report. */
 export function planReplicas(self: string, facts: RolloutFacts): ReplicaAction[] {
   const { hosts, verdicts } = facts;
-  const own = hosts.find(({ host }) => host === self)!.replicas.filter(({ state }) => state !== 'stopping');
+  const ownReplicas = hosts
+    .find(({ host }) => host === self)!
+    .replicas.filter(({ state }) => state !== 'stopping');
   const { version } = findTarget(facts);
   const isProven = verdicts.passed.includes(version);
-  const verdict = isProven ? reviewProbation(own, facts) : judgeTarget(own, facts);
+  const verdict = isProven ? reviewProbation(ownReplicas, facts) : judgeTarget(ownReplicas, facts);
   if (verdict !== undefined) return [verdict];
 
   const serving = hosts.flatMap(({ replicas }) =>
@@ -175,12 +177,12 @@ export function planReplicas(self: string, facts: RolloutFacts): ReplicaAction[]
     : verdicts.passed.find((passedVersion) => serving.some((other) => other.version === passedVersion));
   const isUseless = (report: ReplicaReport) =>
     report.version !== version && (report.isSurge || (!isRunning(report) && report.version !== stable));
-  const useless = own.filter(isUseless);
+  const useless = ownReplicas.filter(isUseless);
   if (useless.length > 0) {
     return useless.map(({ id }) => ({ do: 'stop', id, why: 'its version is not wanted' }));
   }
 
-  const regular = own.filter(isRegular);
+  const regular = ownReplicas.filter(isRegular);
   const surplus = regular.length - placeReplicas(facts).get(self)!;
   const startingCount = regular.filter(({ state }) => state === 'installing' || state === 'starting').length;
   if (surplus < 0) {
@@ -195,7 +197,7 @@ export function planReplicas(self: string, facts: RolloutFacts): ReplicaAction[]
   }
 
   const old = worstFirst.find((replica) => replica.version !== version);
-  const surge = own.find(({ isSurge }) => isSurge);
+  const surge = ownReplicas.find(({ isSurge }) => isSurge);
   if (surge === undefined) {
     return findNextToUpgrade(facts, version, isProven) === self
       ? [{ do: 'start', version, isSurge: true, isOnTrial: !isProven }]

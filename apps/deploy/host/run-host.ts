@@ -233,15 +233,15 @@ export async function runHost({
     if (now() - times.look > everyMs.report || !agent.isUp) listen(listenMs.afterAbsence);
     times.look = now();
     announceLabels();
-    const own = listDeployments(plan).filter((deployment) =>
+    const ownDeployments = listDeployments(plan).filter((deployment) =>
       listAdmitted(plan, deployment).includes(pass.did),
     );
     for (const [name, set] of sets) {
-      if (own.some((deployment) => deployment.name === name)) continue;
+      if (ownDeployments.some((deployment) => deployment.name === name)) continue;
       set.retireAll('the plan has none for this host');
       if (set.bundlesInUse.length === 0) sets.delete(name);
     }
-    const known = own.map((deployment) => {
+    const known = ownDeployments.map((deployment) => {
       const set = openSet(deployment.name);
       const peers = listPeers(listAdmitted(plan, deployment));
       set.learn(
@@ -265,7 +265,7 @@ export async function runHost({
       });
     }
     const wanted = [
-      ...own.flatMap(({ releases }) => releases.map(({ bundle }) => bundle.sha256)),
+      ...ownDeployments.flatMap(({ releases }) => releases.map(({ bundle }) => bundle.sha256)),
       ...[...sets.values()].flatMap((set) => set.bundlesInUse),
     ];
     if (wanted.join() !== last.bundles) bundles.keepOnly(new Set(wanted)).catch(onProblem);

@@ -21,7 +21,7 @@ const searchMs = 3_000;
 export async function answerSourceRequest(source: DocumentSource, request: SourceRequest, limit: number) {
   const { identifiers = [] } = request;
   const records = request.skipsRecords ? undefined : await source.records?.(request);
-  const found = await Promise.all(
+  const hitsByIdentifier = await Promise.all(
     identifiers.map(async (identifier) => {
       const candidates = source.lookUp?.(identifier) ?? (await source.search(identifier));
       // A table with a time column is also a document.
@@ -34,7 +34,7 @@ export async function answerSourceRequest(source: DocumentSource, request: Sourc
   );
 
   const passages = identifiers
-    .map((link, at) => ({ link, own: found[at]! }))
+    .map((link, at) => ({ link, own: hitsByIdentifier[at]! }))
     .filter(({ link }) => link.length <= nameCharsMax)
     .sort((a, b) => a.own.length - b.own.length)
     .flatMap(({ link, own }) => {
@@ -49,7 +49,7 @@ export async function answerSourceRequest(source: DocumentSource, request: Sourc
   return {
     passages: passages.slice(0, limit),
     score: 0,
-    hitCounts: found.map(({ length }) => length),
+    hitCounts: hitsByIdentifier.map(({ length }) => length),
     records,
   };
 }

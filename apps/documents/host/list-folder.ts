@@ -115,7 +115,7 @@ export function listFolder(given: string, filesMax = Number.POSITIVE_INFINITY, r
     rules: ignore({ allowRelativePaths: true }).add(patterns),
   });
   const defaults = toIgnoreFile(rules ? excludedByDefault : []);
-  const own = toIgnoreFile(exclude);
+  const shareExclusions = toIgnoreFile(exclude);
 
   const isOldLog = (name: string) =>
     name.endsWith('.journal~') ? include.includes('journal') : include.includes('logs') && hasLogName(name);
@@ -134,11 +134,11 @@ export function listFolder(given: string, filesMax = Number.POSITIVE_INFINITY, r
         exit?.isOwnExclusion(path, entry.isDirectory()) ||
         entry.name.startsWith('.') ||
         isEditorLeftover() ||
-        isIgnored(path, entry.isDirectory(), [...ignores, own])
+        isIgnored(path, entry.isDirectory(), [...ignores, shareExclusions])
       ) {
         continue;
       }
-      if (isIgnored(path, entry.isDirectory(), [{ ...defaults, folder }, ...ignores, own])) {
+      if (isIgnored(path, entry.isDirectory(), [{ ...defaults, folder }, ...ignores, shareExclusions])) {
         listing.excluded.push(relativeName(root, path));
       } else {
         attempt(path, () => add(path, ignores));

@@ -273,8 +273,8 @@ export class PassageIndex {
     const { file } = first;
     const title = (first.title ?? basename(file, extname(file))).slice(0, 1_000);
     const named = dayInName.exec(basename(file))?.[0];
-    const modifiedDay = modifiedAtMs === undefined ? null : toDay(modifiedAtMs);
-    const date = first.date ?? named ?? modifiedDay;
+    const statedDate = first.date ?? named;
+    const date = statedDate ?? (modifiedAtMs === undefined ? null : toDay(modifiedAtMs));
     const insert = 'INSERT INTO documents VALUES (NULL, ?, ?, ?, ?, ?, 0, 0)';
     const document = db.run(insert, source, file, title, date, JSON.stringify(notices));
     const furniture = findFurniture(excerpts);

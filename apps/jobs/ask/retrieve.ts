@@ -44,14 +44,14 @@ async function search(agent: Agent, init: AskInit): Promise<Retrieved> {
   const tried = await Promise.all([...new Set(texts)].map((text) => findPassages(agent, init, text)));
   // A passage that covers the question as it stands needs no earlier topic beside it.
   const standsAlone = (tried[0]?.search?.used[0]?.score ?? 0) >= answeredScore;
-  const found = standsAlone ? tried.slice(0, 1) : tried;
-  const all = found.flatMap((result) => result.passages);
+  const searchResults = standsAlone ? tried.slice(0, 1) : tried;
+  const all = searchResults.flatMap((result) => result.passages);
   const passages = all.filter(
     (passage, at) => at === all.findIndex(({ by, text }) => by === passage.by && text === passage.text),
   );
-  const best = found.find((result) => result.passages.length > 0) ?? found[0];
-  const privateScores = new Map(found.flatMap((result) => [...(result.privateScores ?? [])]));
-  const searches = found.flatMap((result) => result.search ?? []);
+  const best = searchResults.find((result) => result.passages.length > 0) ?? searchResults[0];
+  const privateScores = new Map(searchResults.flatMap((result) => [...(result.privateScores ?? [])]));
+  const searches = searchResults.flatMap((result) => result.search ?? []);
 
   const failures: string[] = [];
   const followed = await followQuestion(agent, init, searches).catch((problem: unknown) => {
@@ -60,7 +60,7 @@ async function search(agent: Agent, init: AskInit): Promise<Retrieved> {
   });
   const { facts = [], sources } = followed ?? {};
   const privateOwners = mergeOwners([
-    ...found.flatMap((result) => result.privateOwners ?? []),
+    ...searchResults.flatMap((result) => result.privateOwners ?? []),
     ...(sources?.listPrivateOwners(facts) ?? []),
   ]);
   const research = await prepareResearch(agent, init, searches, privateOwners, sources?.hasRecords).catch(

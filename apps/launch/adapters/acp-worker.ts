@@ -97,7 +97,7 @@ async function changeCode(coder: Coder, task: OutsideTask, seat: AgentSeat): Pro
   const copy = await createWorkingCopy({ source: repository, commit: base, folder, identity, workerName });
   const appliedCount = await applyPatches(copy, patches);
   const start = await copy.snapshot();
-  const said = await runAcpSession({
+  const agentReply = await runAcpSession({
     command,
     cwd: copy.path,
     prompt: writePrompt(task, seat, patches),
@@ -118,13 +118,14 @@ async function changeCode(coder: Coder, task: OutsideTask, seat: AgentSeat): Pro
   const lost = await findLostChange(copy, base, start, end);
   if (lost !== undefined) {
     const kept = await keepFolder(copy.path, workerName);
-    const markdown = `${said}\n\nThere is no patch, because ${lost}. All changes are kept in ${kept}.`.trim();
+    const markdown =
+      `${agentReply}\n\nThere is no patch, because ${lost}. All changes are kept in ${kept}.`.trim();
     return { markdown, base, patch: '', needsInput: true };
   }
   if (tree === start.tree) {
-    const markerAt = said.lastIndexOf(answerMarker);
+    const markerAt = agentReply.lastIndexOf(answerMarker);
     const isAnswer = markerAt >= 0 || (typeof work.content === 'object' && work.content.answer !== undefined);
-    const text = markerAt < 0 ? said : said.slice(markerAt + answerMarker.length).trim();
+    const text = markerAt < 0 ? agentReply : agentReply.slice(markerAt + answerMarker.length).trim();
     if (isAnswer) return { markdown: text, base, patch: '' };
     return { markdown: `${text}\n\nNo file was changed.`.trim(), base, patch: '', needsInput: true };
   }
@@ -138,7 +139,7 @@ async function changeCode(coder: Coder, task: OutsideTask, seat: AgentSeat): Pro
   if (difference.length === 0) {
     rmSync(file);
     return {
-      markdown: `${said}\n\nThe earlier change is undone, so there is no patch.`.trim(),
+      markdown: `${agentReply}\n\nThe earlier change is undone, so there is no patch.`.trim(),
       base,
       patch: '',
     };
@@ -146,7 +147,7 @@ async function changeCode(coder: Coder, task: OutsideTask, seat: AgentSeat): Pro
   writeFileSync(file, patch);
   const link = `For \`git apply\` on ${base.slice(0, 12)}${appliedCount > 0 ? ', including the earlier changes' : ''}: [${patchFileName}](${patchFileName})`;
   const inline = patch.length <= inlineBytesMax && isUtf8(patch) ? { patch: patch.toString() } : {};
-  return { markdown: `${said}\n\n${link}`.trim(), base, ...inline };
+  return { markdown: `${agentReply}\n\n${link}`.trim(), base, ...inline };
 }
 
 /** Says which change a patch would lose. */

@@ -94,14 +94,14 @@ export async function runAutoscaler({
   const shortSinceMs = new WeakMap<KindPool, number>();
   // Wait for the other hosts' reports before starting anything.
   const actFromMs = new WeakMap(served.pools.map((pool) => [pool, Date.now() + everyMs.read]));
-  let told = { text: '', atMs: 0 };
+  let lastReport = { text: '', atMs: 0 };
   let lastProblem = '';
 
   topic.subscribe(({ from: supplier, content }) => {
     const report = statusReportSchema.safeParse(content).data;
     const stocks = report?.stocks.map((stock) => ({ ...stock, supplier }));
     if (stocks === undefined || (!others.has(supplier) && others.size >= suppliersMax)) return;
-    if (!others.has(supplier)) told.atMs = 0;
+    if (!others.has(supplier)) lastReport.atMs = 0;
 
     const shared = stocks.find(({ name }) => served.pools.some(({ file }) => file.name === name));
     if (shared !== undefined && report?.owner !== owner.did && !others.has(supplier)) {
@@ -167,8 +167,8 @@ export async function runAutoscaler({
     needs.look();
     const stocks = served.pools.map(statusOf);
     const text = JSON.stringify(stocks);
-    if (text === told.text && nowMs - told.atMs < everyMs.tell) return;
-    told = { text, atMs: nowMs };
+    if (text === lastReport.text && nowMs - lastReport.atMs < everyMs.tell) return;
+    lastReport = { text, atMs: nowMs };
     topic.publish({ stocks, owner: owner.did }).catch(onProblem);
   }
 

@@ -55,7 +55,7 @@ export function openAuditLog(
   let written = Promise.resolve();
   const record: Audit = (call, { id, asker, trace, request, caller, isBilledAtEnd }) => {
     const isTask = caller !== undefined || isBilledAtEnd !== undefined;
-    const said = {
+    const callRecord = {
       at: Date.now(),
       ...call,
       name: oneLine(call.name.toWellFormed(), 200),
@@ -67,7 +67,7 @@ export function openAuditLog(
     };
     written = written
       .then(async () => {
-        const body = { ...said, before: hash('sha256', last) };
+        const body = { ...callRecord, before: hash('sha256', last) };
         const line = JSON.stringify({
           ...body,
           sig: toBase64Url((await agent.sign(signingBytes(domain, body)))!),
@@ -76,7 +76,9 @@ export function openAuditLog(
         last = line;
       })
       .catch((error: unknown) =>
-        onProblem(`a call to ${said.name} could not be written to the audit log: ${errorTextOf(error)}`),
+        onProblem(
+          `a call to ${callRecord.name} could not be written to the audit log: ${errorTextOf(error)}`,
+        ),
       );
     return written;
   };

@@ -115,8 +115,8 @@ export function addFacts({ agent, loop, init, memory, signal, onProblem }: Holde
   /** Checks the answers that were written without one of this agent's facts. */
   async function review(request: Known, progress: Progress): Promise<void> {
     const facts = await listFacts(memory, request.id);
-    const own = facts.filter(({ author }) => author === agent.did).map(({ id }) => id);
-    if (own.length === 0) return;
+    const ownFactIds = facts.filter(({ author }) => author === agent.did).map(({ id }) => id);
+    if (ownFactIds.length === 0) return;
     for (const answer of await memory.query({ relation: { kind: 'answers', to: request.id } })) {
       const { id, author, body, status } = answer;
       const step = `review ${digestJson([id, facts.map((fact) => fact.id)])}`;
@@ -124,7 +124,7 @@ export function addFacts({ agent, loop, init, memory, signal, onProblem }: Holde
         status === 'retracted' ||
         status === 'disputed' ||
         progress.seen.has(step) ||
-        own.every((fact) => body.evidence?.includes(fact));
+        ownFactIds.every((fact) => body.evidence?.includes(fact));
       if (isSettled || !takeCall(progress)) continue;
       progress.seen.add(step);
       const blocks = [
@@ -138,7 +138,7 @@ export function addFacts({ agent, loop, init, memory, signal, onProblem }: Holde
       if (said.verdict !== 'change') continue;
       init.onNote?.(`disputes an answer in ${memory.space}: ${oneLine(said.why, 100)}`);
       if (author === agent.did) await memory.retract(id, oneLine(said.why, 200));
-      else await memory.attest(id, { stance: 'dispute', evidence: own });
+      else await memory.attest(id, { stance: 'dispute', evidence: ownFactIds });
     }
   }
 

@@ -193,10 +193,14 @@ export function createAgentLoop(parts: AgentLoopComponents): AgentLoop {
     // A job's document tools number their sources, and so replace the agent's general ones.
     const isReplaced = (tool: AgentTool) =>
       tool.isConfined && thought.tools?.some(({ name }) => name === tool.name);
-    const own = (await parts.listTools(callContext)).filter((tool) => isUsable(tool) && !isReplaced(tool));
+    const agentTools = (await parts.listTools(callContext)).filter(
+      (tool) => isUsable(tool) && !isReplaced(tool),
+    );
     let tools = [
-      ...own,
-      ...(thought.tools ?? []).filter(isUsable).filter(({ name }) => !own.some((tool) => tool.name === name)),
+      ...agentTools,
+      ...(thought.tools ?? [])
+        .filter(isUsable)
+        .filter(({ name }) => !agentTools.some((tool) => tool.name === name)),
     ];
     if (memory !== undefined) await callContext.onImpure?.();
     const { turns } = progress;
@@ -232,7 +236,7 @@ export function createAgentLoop(parts: AgentLoopComponents): AgentLoop {
           causeOf(error)?.fault !== 'account';
         if (
           !isRefused ||
-          own.length > 0 ||
+          agentTools.length > 0 ||
           thought.check !== undefined ||
           tools.length === 0 ||
           turns.length > 0

@@ -30,20 +30,23 @@ export async function lookUpModel(
       ...(api ? { providerId: api } : { providerApiUrl: url }),
       ...(serviceTier && { priceContext: { service_tier: serviceTier } }),
     });
-  const found = calculate();
+  const catalogueEntry = calculate();
   // The library guesses the provider from the model's name if it does not know the address.
-  if (found === null || (api === undefined && !new RegExp(found.provider.api_pattern).test(url))) {
+  if (
+    catalogueEntry === null ||
+    (api === undefined && !new RegExp(catalogueEntry.provider.api_pattern).test(url))
+  ) {
     return api === undefined ? {} : { window: unknownWindowTokens };
   }
-  const window = found.model.context_window ?? (api && unknownWindowTokens);
+  const window = catalogueEntry.model.context_window ?? (api && unknownWindowTokens);
   const perMillion = (price: number) => Number((price * 1_000).toPrecision(6));
   function readRate(name: string, promptTokens = 0): number | undefined {
-    const rate = (calculate() ?? found!).model_price[name];
+    const rate = (calculate() ?? catalogueEntry!).model_price[name];
     if (typeof rate !== 'object') return rate;
     return rate.tiers.findLast(({ start }) => promptTokens > start)?.price ?? rate.base;
   }
 
-  const starts = Object.values(found.model_price).flatMap((rate) =>
+  const starts = Object.values(catalogueEntry.model_price).flatMap((rate) =>
     typeof rate === 'object' ? rate.tiers.map(({ start }) => start) : [],
   );
   const tiers = [...new Set(starts)]
@@ -58,20 +61,24 @@ export async function lookUpModel(
       reasoning: readRate('output_reasoning_mtok', above + 1),
     }));
 
-  const factors = (found.model.price_variants ?? [])
+  const factors = (catalogueEntry.model.price_variants ?? [])
     .map(({ when }) => when.service_tier)
     .filter((tier) => typeof tier === 'string')
-    .map((tier) => [tier, Number((calculate(tier)!.total_price / found.total_price).toPrecision(4))]);
+    .map((tier) => [
+      tier,
+      Number((calculate(tier)!.total_price / catalogueEntry.total_price).toPrecision(4)),
+    ]);
   return {
     ...(window && { window: Math.min(window, windowTokensMax) }),
     price: {
       ...(tiers.length > 0 && { tiers }),
-      ...(factors.length > 0 && found.total_price > 0 && { serviceTiers: Object.fromEntries(factors) }),
+      ...(factors.length > 0 &&
+        catalogueEntry.total_price > 0 && { serviceTiers: Object.fromEntries(factors) }),
       get in() {
-        return perMillion((calculate() ?? found).input_price);
+        return perMillion((calculate() ?? catalogueEntry).input_price);
       },
       get out() {
-        return perMillion((calculate() ?? found).output_price);
+        return perMillion((calculate() ?? catalogueEntry).output_price);
       },
       get cacheRead() {
         return readRate('cache_read_mtok');

@@ -22,7 +22,7 @@ export async function openFileTools(
   { folder, secrets, warn, isRelayed = false }: FileToolsInit,
 ) {
   /** Updated in place when a server's tools change, so that each answer starts with the current list. */
-  const own: AgentTool[] = [];
+  const currentTools: AgentTool[] = [];
   const byEntry = entries.map((): readonly AgentTool[] => []);
   const listeners = new Set<() => void>();
 
@@ -31,7 +31,7 @@ export async function openFileTools(
     const names = tools.map((tool) => `${tool.name}${tool.needsApproval ? ' (asks a person)' : ''}`);
     if (!isRelayed) warn(`has the tools ${names.join(', ') || '(none)'}`);
     byEntry[at] = tools;
-    own.splice(0, own.length, ...nameApart(byEntry.flat()));
+    currentTools.splice(0, currentTools.length, ...nameApart(byEntry.flat()));
     for (const listener of listeners) listener();
   }
 
@@ -71,7 +71,7 @@ export async function openFileTools(
     listeners.add(listener);
     return () => void listeners.delete(listener);
   }
-  return { own: own as readonly AgentTool[], borrowFor, onChange, close };
+  return { own: currentTools as readonly AgentTool[], borrowFor, onChange, close };
 }
 
 function checkEntry(offered: readonly AgentTool[], entry: ToolEntry, at: number): void {

@@ -152,7 +152,7 @@ export function sumCoverage(
   outcomes: readonly Outcome[],
   own: readonly Gap[] = [],
 ): MeshCoverage {
-  const all: Outcome[] = [
+  const allOutcomes: Outcome[] = [
     ...selection.missing.map((from) => ({ from, gap: failed(from.reason) })),
     ...outcomes,
   ];
@@ -160,7 +160,7 @@ export function sumCoverage(
   const sources: MeshCoverage['sources'][number][] = [];
   const silent = new Set<string>();
 
-  for (const { from, reply, gap, rowCount } of all) {
+  for (const { from, reply, gap, rowCount } of allOutcomes) {
     const name = { machine: from.machine, source: from.source };
     const { gaps: reported = [], read = [], readCount = 0 } = reply?.coverage ?? {};
     for (const reportedGap of gap === undefined ? reported : [gap, ...reported]) {
@@ -172,12 +172,12 @@ export function sumCoverage(
     }
   }
 
-  const total = new Set(all.map(({ from }) => from.machine)).size;
+  const total = new Set(allOutcomes.map(({ from }) => from.machine)).size;
   return {
     isComplete: !gaps.some(lacksData),
     machines: { answered: total - silent.size, total: total + (selection.copyCount ?? 0) },
     sources,
     gaps: [...new Map(gaps.map((gap) => [JSON.stringify(gap), gap])).values()].sort(bySeverity),
-    label: mergeOwners(all.flatMap(({ privateOwner }) => privateOwner ?? [])),
+    label: mergeOwners(allOutcomes.flatMap(({ privateOwner }) => privateOwner ?? [])),
   };
 }

@@ -35,15 +35,16 @@ export async function selectSources(
   { on, owner }: SourceScope,
   access: SourceAccess,
 ): Promise<Selection> {
-  const all = Promise.resolve(narrowDirectory(await readDirectory(agent, access), on));
+  const wholeDirectory = Promise.resolve(narrowDirectory(await readDirectory(agent, access), on));
   const { own, ...rest } = access;
   const isOwnSelected =
-    (on ?? access.on) === undefined || (await all).sources.some((source) => source.agent === agent.did);
+    (on ?? access.on) === undefined ||
+    (await wholeDirectory).sources.some((source) => source.agent === agent.did);
   const listed = await listSources(agent, {
     ...rest,
     ...(isOwnSelected && { own }),
     on: undefined,
-    directory: { all },
+    directory: { all: wholeDirectory },
   });
 
   const nameOf = (placement: Placement | undefined) => ({
@@ -63,7 +64,7 @@ export async function selectSources(
 
   const gaps: Gap[] = [];
   if (listed.gap !== undefined) gaps.push({ severity: 'unread', text: describeListGap(listed.gap) });
-  if ((await all).isServeOnly) {
+  if ((await wholeDirectory).isServeOnly) {
     gaps.push({ severity: 'assumed', text: 'This machine is serve-only, so it sees only its own sources.' });
   }
 

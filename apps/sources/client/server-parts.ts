@@ -44,8 +44,8 @@ export async function leaveOutFailing<Value>(
   attempt: (sources: ReadonlySet<SelectedSource>) => Promise<Value>,
 ): Promise<{ readonly value: Value; readonly reasons: ReadonlyMap<SelectedSource, string> }> {
   const alike = [...Map.groupBy(layouts.keys(), (source) => layouts.get(source)).values()];
-  const all = alike.sort((a, b) => b.length - a.length).flat();
-  const kept = all.filter((source) => !isServer(source));
+  const sortedSources = alike.sort((a, b) => b.length - a.length).flat();
+  const kept = sortedSources.filter((source) => !isServer(source));
   const reasons = new Map<SelectedSource, string>();
   const errors: AmpError[] = [];
   let last: { value: Value } | undefined;
@@ -85,7 +85,7 @@ export async function leaveOutFailing<Value>(
     return hasAddedFirst || add(servers.slice(1, 2));
   }
 
-  const servers = all.filter(isServer);
+  const servers = sortedSources.filter(isServer);
   if (!(await add(servers))) {
     if (!(await findStart(servers))) throw errors[0];
     await bisect(servers.filter((source) => !kept.includes(source)));

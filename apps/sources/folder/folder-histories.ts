@@ -33,8 +33,8 @@ export function openFolderHistories(
   const stopped = new AbortController();
   const open = (prefix: string) =>
     openFolderHistory({ ...init, wantsDeleted: include.includes('deleted'), signal: stopped.signal }, prefix);
-  const own = include.includes('history') ? [''] : [];
-  let histories = new Map(own.map((prefix) => [prefix, open(prefix)]));
+  const rootPrefixes = include.includes('history') ? [''] : [];
+  let histories = new Map(rootPrefixes.map((prefix) => [prefix, open(prefix)]));
   let listed: ReadonlySet<string> = new Set();
   let nested: readonly string[] = [];
 
@@ -43,8 +43,8 @@ export function openFolderHistories(
       listed = new Set(listing.files.map(({ file }) => file));
       nested = listRepositories(listing);
       // A folder of repositories lacks nothing if it has no history of its own.
-      const outer = nested.length === 0 || isInRepository(init.folder) ? own : [];
-      const prefixes = include.includes('repositories') ? [...outer, ...nested] : own;
+      const outer = nested.length === 0 || isInRepository(init.folder) ? rootPrefixes : [];
+      const prefixes = include.includes('repositories') ? [...outer, ...nested] : rootPrefixes;
       histories = new Map(prefixes.map((prefix) => [prefix, histories.get(prefix) ?? open(prefix)]));
     },
     listNames: () => [...histories.keys()].map((prefix) => prefix + historyName),
@@ -61,8 +61,8 @@ export function openFolderHistories(
     },
     /** For `ampmesh status`. */
     describe(): string[] {
-      const parts = own.length > 0 ? [historyName] : [];
-      if (own.length === 0 && existsSync(join(init.folder, '.git'))) {
+      const parts = rootPrefixes.length > 0 ? [historyName] : [];
+      if (rootPrefixes.length === 0 && existsSync(join(init.folder, '.git'))) {
         parts.push('no git history (see --include)');
       }
       if (nested.length === 0) return parts;

@@ -95,8 +95,8 @@ function takeSnapshot(init: FolderInputsInit) {
   const times = readTimes();
   const isSettled = times.every((ms) => ms < startMs - clockStepMs);
 
-  const found = init.classify(listing.files);
-  const paths = new Set(found.map(({ path }) => path));
+  const classifiedFiles = init.classify(listing.files);
+  const paths = new Set(classifiedFiles.map(({ path }) => path));
   const documents = listing.files
     .filter(({ path }) => !paths.has(path) && !paths.has(path.replace(sidecar, '')))
     // The owner shares the converter's output, and not the file.
@@ -108,14 +108,14 @@ function takeSnapshot(init: FolderInputsInit) {
       return isPlainText(file) ? [{ kind: 'text', file, path, modifiedAtMs, encoding }] : [];
     });
 
-  const included = found.filter(({ needs }) => needs === undefined || include.includes(needs));
+  const included = classifiedFiles.filter(({ needs }) => needs === undefined || include.includes(needs));
   const isAccepted = createAcceptance(init.accept);
   return {
     startMs,
     inputs: [...included, ...documents].map((input) =>
       isAccepted(input.file) ? { ...input, isAccepted: true } : input,
     ) as Input[],
-    ...findUnread(listing, found, init),
+    ...findUnread(listing, classifiedFiles, init),
     isCurrent: () => isSettled && readTimes().join() === times.join(),
   };
 }

@@ -122,11 +122,11 @@ export function openFolderRecords(
 
   /** Takes the files that the share may serve, and returns those that the index should read. */
   function divide(listing: Listing): readonly ListedFile[] {
-    const all = listing.files;
-    const found = classify(all);
+    const listedFiles = listing.files;
+    const found = classify(listedFiles);
     files = found.filter(({ needs }) => needs === undefined || include.includes(needs));
     // An export's earlier versions may have had other columns.
-    histories.update({ ...listing, files: all.filter(({ file }) => !laterExports.has(file)) });
+    histories.update({ ...listing, files: listedFiles.filter(({ file }) => !laterExports.has(file)) });
     // The index cannot read what lacks consent either, and would advise a converter.
     inPlace = new Set(found.filter(({ isIndexed }) => !isIndexed).map(({ path }) => path));
     listGaps = findUnread(listing, found, { ...init, include }).listGaps;
@@ -141,8 +141,8 @@ export function openFolderRecords(
     }
 
     const isOnlyQueried = ({ file }: ListedFile) => parquetName.test(file) && !init.converters?.parquet;
-    parquetCount = all.filter(isOnlyQueried).length;
-    return all.filter((file) => !isInPlace(file.path) && !isOnlyQueried(file));
+    parquetCount = listedFiles.filter(isOnlyQueried).length;
+    return listedFiles.filter((file) => !isInPlace(file.path) && !isOnlyQueried(file));
   }
 
   /** The history is read only for an operation that may use it. */

@@ -55,30 +55,30 @@ export async function followSources(
     search.addSeed({ ...find, clues }, strength);
   }
 
-  const found = starts.map(({ find }) => find.fact);
-  const countMax = Math.min(factsMax.total, found.length + factsMax.followed);
-  for (let from = 0; from < found.length;) {
-    const next = await search.step(found, from, countMax - found.length);
-    from = found.length;
-    found.push(...next);
+  const pooledFacts = starts.map(({ find }) => find.fact);
+  const countMax = Math.min(factsMax.total, pooledFacts.length + factsMax.followed);
+  for (let from = 0; from < pooledFacts.length;) {
+    const next = await search.step(pooledFacts, from, countMax - pooledFacts.length);
+    from = pooledFacts.length;
+    pooledFacts.push(...next);
   }
 
-  const { kept: sound, main } = discardGuesses(found, starts, sources, search);
-  const sideLines = sources.window.since === undefined ? [] : listSideLines(found, search);
+  const { kept: sound, main } = discardGuesses(pooledFacts, starts, sources, search);
+  const sideLines = sources.window.since === undefined ? [] : listSideLines(pooledFacts, search);
   // A side line that was reached from another side line belongs to a different request.
   const kept = sound.filter((fact) => {
-    const followsSideLine = sideLines.includes(fact) && sideLines.includes(found[fact.clue!]!);
+    const followsSideLine = sideLines.includes(fact) && sideLines.includes(pooledFacts[fact.clue!]!);
     return !followsSideLine;
   });
   for (const fact of sideLines) main.delete(fact);
-  search.finish(found, kept);
+  search.finish(pooledFacts, kept);
   if (failure && kept.length < factsMax.total && !kept.some((fact) => isSameFile(fact, failure))) {
     kept.push(failure);
   }
 
   const facts = kept.map((fact) => ({
     ...fact,
-    ...(fact.clue !== undefined && { clue: kept.indexOf(found[fact.clue]!) }),
+    ...(fact.clue !== undefined && { clue: kept.indexOf(pooledFacts[fact.clue]!) }),
     ...(!main.has(fact) && { isAside: true }),
   }));
 

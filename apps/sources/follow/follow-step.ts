@@ -148,28 +148,30 @@ export function createSourceSearch(sources: JobSources, questionText: string) {
   /** A clue has the label of its fact. */
   async function lookUp(facts: readonly PooledFact[], leads: readonly Lead[]): Promise<Candidate[]> {
     const byLabel = Map.groupBy(leads, ({ from }) => nameConfinement(facts[from]!));
-    const found = [...byLabel.values()].map(async (all) => {
+    const searchesByLabel = [...byLabel.values()].map(async (all) => {
       const label = sources.confinementOf(facts[all[0]!.from]!);
-      const own = label.length === 0 ? await dropCommon(facts, all) : all;
-      if (own.length === 0) return [];
-      const identifiers = own.map(({ text }) => text);
-      const skipsDiffsFor = own.filter(isWord).map(({ text }) => text);
+      const followedClues = label.length === 0 ? await dropCommon(facts, all) : all;
+      if (followedClues.length === 0) return [];
+      const identifiers = followedClues.map(({ text }) => text);
+      const skipsDiffsFor = followedClues.filter(isWord).map(({ text }) => text);
       // The wording of a guess is not worth reading every log and table.
-      const skipsRecords = own.every(({ kind, from }) => kind === 'phrase' && guesses.has(facts[from]!.text));
-      const skipsLogs = own.every(({ isFreeText }) => isFreeText);
+      const skipsRecords = followedClues.every(
+        ({ kind, from }) => kind === 'phrase' && guesses.has(facts[from]!.text),
+      );
+      const skipsLogs = followedClues.every(({ isFreeText }) => isFreeText);
       const answers = await sources.ask(
         { kind: 'lookup', identifiers, skipsDiffsFor, skipsRecords, skipsLogs },
         false,
         label,
       );
       const names = await sources.nameClosed(label);
-      for (const { from } of own) closed.set(facts[from]!.text, names);
+      for (const { from } of followedClues) closed.set(facts[from]!.text, names);
 
       // The data of a private source must not decide what an open job shows, not even as a count.
       const open = answers.filter(
         (answer) => label.some(({ agent }) => agent === answer.owner) || !sources.isConfined(answer),
       );
-      const words = own.filter(
+      const words = followedClues.filter(
         ({ kind, text, isFreeText }) =>
           kind === 'phrase' && !isFreeText && countHits(open, text).files <= filesMax,
       );
@@ -178,7 +180,7 @@ export function createSourceSearch(sources: JobSources, questionText: string) {
         words.map(({ text }) => text),
         open,
       );
-      return own
+      return followedClues
         .filter((lead) => !isRepeatedCell(lead, recall(facts[lead.from]!), open))
         .flatMap((lead) => {
           const openHits = countHits(open, lead.text);
@@ -191,7 +193,7 @@ export function createSourceSearch(sources: JobSources, questionText: string) {
           });
         });
     });
-    return (await Promise.all(found)).flat();
+    return (await Promise.all(searchesByLabel)).flat();
   }
 
   /** The indexes of the open documents count a word at once, whereas logs and histories must be read for it. */

@@ -88,18 +88,20 @@ export function readNote(text: string): readonly Terms[] {
 export function scoreNote(note: readonly Terms[], clue: Terms): number {
   let best = 0;
   for (const terms of note) {
-    let shared = 0;
-    let words = 0;
-    let sharedWords = 0;
-    for (const [term, own] of terms) {
-      const weight = clue.has(term) ? Math.max(own, clue.get(term)!) : 0;
-      shared += weight;
+    let sharedWeight = 0;
+    let wordWeight = 0;
+    let sharedWordWeight = 0;
+    for (const [term, weightInNote] of terms) {
+      const weight = clue.has(term) ? Math.max(weightInNote, clue.get(term)!) : 0;
+      sharedWeight += weight;
+      // A term with a space is a phrase. Only single words count towards the coverage.
       if (term.includes(' ')) continue;
-      words += weight || own;
-      sharedWords += weight;
+      wordWeight += weight || weightInNote;
+      sharedWordWeight += weight;
     }
-    const coverage = words === 0 ? 1 : 0.5 + sharedWords / words;
-    const sentenceScore = shared * coverage ** coverageExponent;
+    // The coverage runs from 0.5 if the clue has none of the sentence's words, to 1.5 if it has them all.
+    const coverage = wordWeight === 0 ? 1 : 0.5 + sharedWordWeight / wordWeight;
+    const sentenceScore = sharedWeight * coverage ** coverageExponent;
     best = Math.max(best, sentenceScore);
   }
   return Math.min(scoreMax, Math.round(best / scoreStep) * scoreStep);

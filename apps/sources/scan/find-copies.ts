@@ -71,21 +71,24 @@ const usualRules: Required<CopyRules> = {
 export async function findCopies(inputs: readonly Input[], given: CopyRules = {}): Promise<FoundCopies> {
   const rules = { ...usualRules, ...given };
   const { mayBeCopy, beforeRead } = rules;
-  const found: FoundCopies = { copies: new Map(), lookalikes: new Map(), uncompared: new Map() };
+  const foundCopies: FoundCopies = { copies: new Map(), lookalikes: new Map(), uncompared: new Map() };
   const files = new Set(inputs.map(({ file }) => file));
   const logs: Log[] = [];
   // A file that cannot be read here counts as no copy, so the caller still reads it and meets the error itself.
   for (const input of inputs.length > 1 ? inputs : []) {
     const content =
       input.kind === 'log' &&
-      (await beforeRead().then(() => readContent(input).catch(() => undefined), recordFailure(found, input)));
+      (await beforeRead().then(
+        () => readContent(input).catch(() => undefined),
+        recordFailure(foundCopies, input),
+      ));
     if (content) logs.push({ input, content });
   }
 
   for (const alike of Map.groupBy(logs, ({ content }) => content.start).values()) {
     if (alike.length === 1) continue;
     for (const { input, content } of alike) {
-      content.bytes ??= await measure(input, beforeRead).catch(recordFailure(found, input));
+      content.bytes ??= await measure(input, beforeRead).catch(recordFailure(foundCopies, input));
     }
 
     const rank = ({ input }: Log) => 2 * Number(mayBeCopy(input)) + Number(packedName.test(input.file));
@@ -97,9 +100,9 @@ export async function findCopies(inputs: readonly Input[], given: CopyRules = {}
         a.input.file.length - b.input.file.length,
     );
 
-    await compareAlike(alike, files, rules, found);
+    await compareAlike(alike, files, rules, foundCopies);
   }
-  return found;
+  return foundCopies;
 }
 
 function recordFailure({ uncompared }: FoundCopies, input: Input) {

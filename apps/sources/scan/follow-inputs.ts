@@ -103,17 +103,19 @@ async function followOutput(
 
   const start = { at: known?.at ?? order.request.since ?? 0, countAt: known?.countAt ?? 0 };
   let position = start;
-  let own = { at: -Infinity, countAt: 0 };
+  let latestTime = { at: -Infinity, countAt: 0 };
   let hasOverlap = start.countAt === 0;
   for await (const block of lines.readBlocks()) {
     for (const text of await lines.mask(block)) {
-      const at = lines.format?.read(text) ?? own.at;
-      own = at > own.at ? { at, countAt: 1 } : { at: own.at, countAt: own.countAt + 1 };
-      hasOverlap ||= own.at === start.at;
-      const isNew = own.at > start.at || (own.at === start.at && own.countAt > start.countAt);
+      const at = lines.format?.read(text) ?? latestTime.at;
+      latestTime =
+        at > latestTime.at ? { at, countAt: 1 } : { at: latestTime.at, countAt: latestTime.countAt + 1 };
+      hasOverlap ||= latestTime.at === start.at;
+      const isNew =
+        latestTime.at > start.at || (latestTime.at === start.at && latestTime.countAt > start.countAt);
       if (!isNew || batch.isFull()) continue;
       if (batch.start !== 'end') batch.add({ file: input.file, text, at });
-      position = own;
+      position = latestTime;
     }
   }
 

@@ -63,6 +63,7 @@ export async function withLines<Result>(
       // A follower may have stopped between the pieces of a message.
       const whole = isContainer ? decodeLines(Buffer.concat([earlier, bytes])) : lead + decodeLines(bytes);
       const masked = await (format ? maskCredentials(whole, init) : maskFile(input.file, whole, init));
+      // The result has only the block's own lines: no lead, and no empty text after a final line break.
       const leadLineCount = lead.split('\n').length - 1;
       const sliceEnd = bytes.at(-1) === newline ? -1 : undefined;
       return masked.split('\n').slice(leadLineCount, sliceEnd);

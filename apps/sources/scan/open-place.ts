@@ -73,7 +73,7 @@ async function readAround(lines: OpenLines, input: Input, wanted: number, order:
 
 async function openEntry(input: Input, order: OpenOrder): Promise<OperationReply<'open'>> {
   const { line, place } = order.request;
-  const found: SourceRecord[] = [];
+  const placeRecords: SourceRecord[] = [];
   // A citation may have more after its place, or leave out a commit's author.
   const isWanted = (own = '') =>
     place !== undefined && (`${place},`.startsWith(`${own},`) || own.startsWith(`${place} `));
@@ -83,19 +83,19 @@ async function openEntry(input: Input, order: OpenOrder): Promise<OperationReply
     pastBytes: 0,
     add(entry) {
       const isAtPlace = () => (line === undefined ? isWanted(entry.place) : entry.line === line);
-      if (found.length < entriesMax && isAtPlace()) {
-        found.push(toRecord(entry));
+      if (placeRecords.length < entriesMax && isAtPlace()) {
+        placeRecords.push(toRecord(entry));
       }
-      if (found.length > 0) collector.needles = [];
+      if (placeRecords.length > 0) collector.needles = [];
     },
-    finish: () => found,
+    finish: () => placeRecords,
   };
 
   const { read, gaps } = await scanWith(collector, {}, { ...order, gaps: [], inputs: [input] });
   const records: SourceRecord[] = [];
-  for (const record of found) {
+  for (const record of placeRecords) {
     const text = await maskCredentials(record.text, unmaskFor(record, order));
     for (const part of text.split('\n')) records.push({ ...record, text: clip(part) });
   }
-  return { records, coverage: toCoverage(read, found.length > 0 ? [] : gaps) };
+  return { records, coverage: toCoverage(read, placeRecords.length > 0 ? [] : gaps) };
 }

@@ -65,15 +65,15 @@ export async function inspectSql(db: DuckDBConnection, sql: string): Promise<Sql
     if (typeof value !== 'object' || value === null) return;
     const filled = Object.entries(value).filter(([, field]) => field !== null && field.length !== 0);
     const { cte_map: expressions, ...node }: SyntaxNode = Object.fromEntries(filled);
-    const own = node.cte_name === undefined ? [...outer] : [...outer, node.cte_name.toLowerCase()];
+    const namesInScope = node.cte_name === undefined ? [...outer] : [...outer, node.cte_name.toLowerCase()];
     for (const expression of expressions?.map ?? []) {
-      visit(expression.value, own);
-      own.push(expression.key.toLowerCase());
+      visit(expression.value, namesInScope);
+      namesInScope.push(expression.key.toLowerCase());
     }
 
     checkNode(node);
     const table = node.table_name?.toLowerCase();
-    if (table !== undefined && !own.includes(table)) {
+    if (table !== undefined && !namesInScope.includes(table)) {
       tables.add(table);
       aliases.add(node.alias?.toLowerCase() ?? table);
     }
@@ -91,7 +91,7 @@ export async function inspectSql(db: DuckDBConnection, sql: string): Promise<Sql
 
     const earlierCount = references.length;
     if (node.column_names !== undefined) references.push(node.column_names.at(-1)!.toLowerCase());
-    for (const child of Object.values(node)) visit(child, own);
+    for (const child of Object.values(node)) visit(child, namesInScope);
     // `max(duration) AS duration` still needs the column.
     const alias = node.alias?.toLowerCase();
     if (alias !== undefined && !references.includes(alias, earlierCount)) defined.add(alias);

@@ -91,10 +91,10 @@ async function chooseInputs({ order, names, gaps }: QueryContext): Promise<Input
 function reportCoverage(segments: readonly Segment[], context: QueryContext): void {
   const { order, names, read, gaps } = context;
   const { since = -Infinity, until = Infinity } = order.request;
-  const all = segments
+  const allLineFacts = segments
     .flatMap(({ facts }) => facts)
     .filter((lineFacts) => names.tables.has('lines') || lineFacts.requestCount > 0);
-  const used = all.filter((lineFacts) => isWanted({ facts: [lineFacts] }, context));
+  const used = allLineFacts.filter((lineFacts) => isWanted({ facts: [lineFacts] }, context));
   const nameFiles = (facts: readonly LineFacts[]) =>
     listNames(
       facts.map(({ file }) => file),
@@ -111,7 +111,7 @@ function reportCoverage(segments: readonly Segment[], context: QueryContext): vo
 
   function report(
     severity: 'masked' | 'assumed',
-    among: typeof all,
+    among: typeof allLineFacts,
     count: (lineFacts: LineFacts) => number,
     what: string,
   ) {
@@ -124,11 +124,16 @@ function reportCoverage(segments: readonly Segment[], context: QueryContext): vo
     report('masked', used, (lineFacts) => lineFacts.maskedCount, 'with masked credentials');
   }
   if (hasBound(order.request)) {
-    report('assumed', all, (lineFacts) => lineFacts.untimedCount, 'without a time, left out of the window');
+    report(
+      'assumed',
+      allLineFacts,
+      (lineFacts) => lineFacts.untimedCount,
+      'without a time, left out of the window',
+    );
   }
 
   if (!hasBound(order.request) && !names.usesColumn('time')) return;
-  for (const [assumption, own] of Map.groupBy(all, (lineFacts) => lineFacts.assumption)) {
+  for (const [assumption, own] of Map.groupBy(allLineFacts, (lineFacts) => lineFacts.assumption)) {
     if (assumption !== undefined) {
       gaps.push({ severity: 'assumed', text: `${nameFiles(own)}: ${assumption}.` });
     }

@@ -151,9 +151,9 @@ export async function assess(
   against: Attempt,
   test = measureGain,
 ): Promise<Assessment> {
-  const found = await test(view, problem, attempt, against);
-  const { comparison, score } = found;
-  if (comparison === undefined || score === undefined) return found;
+  const measurement = await test(view, problem, attempt, against);
+  const { comparison, score } = measurement;
+  if (comparison === undefined || score === undefined) return measurement;
   const { before, noise, isGain, runs } = comparison;
   const isRepeatable = noise === 0 && isSameScore(before, against.score);
   if (view.terms.exact && !isRepeatable) {
@@ -174,5 +174,5 @@ export async function assess(
         score,
         reason: `It claims ${attempt.claimed}, but scores ${Number(score.toPrecision(10))}.`,
       }
-    : found;
+    : measurement;
 }

@@ -114,7 +114,7 @@ export function editWithLlm(builder: Builder): Editor {
     const cwd = copy.path;
     const { title, budget = {} } = swarm.view.terms;
     let summary: Summary | undefined;
-    let own: Spending = {};
+    let editorSpending: Spending = {};
     let hasUnseenError = false;
     const workspace: Workspace = {
       cwd,
@@ -199,10 +199,10 @@ export function editWithLlm(builder: Builder): Editor {
     const account = {
       terms: { budget },
       get spent() {
-        return addSpending(swarm.view.spent, own);
+        return addSpending(swarm.view.spent, editorSpending);
       },
       spend(used: Spending) {
-        own = addSpending(own, used);
+        editorSpending = addSpending(editorSpending, used);
         task.spend(used);
       },
     };

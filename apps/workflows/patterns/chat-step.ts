@@ -16,18 +16,18 @@ export async function runChatStep(run: StepRun, step: FlowStep<'chat'>) {
   const { journal, agent } = run;
   const { text, given } = phraseTask(run, step.chat);
   const names = Object.keys(step.among);
-  const said: { readonly name: string; readonly text: string }[] = [];
+  const transcript: { readonly name: string; readonly text: string }[] = [];
   const agreeing = new Set<string>();
   const whoIs = (name: string) => fillIn(step.among[name]!.who, run.scope);
   const ask = <Value>(task: Omit<FlowTask<Value>, 'text' | 'given'>) =>
     giveTask(run, {
       ...task,
       text,
-      given: { ...given, members: describeMembers(step.among), said: [...said] },
+      given: { ...given, members: describeMembers(step.among), said: [...transcript] },
     });
   /** The participants who may speak next, longest silent first. Participants who already agree are excluded. */
   const listWaiting = () => {
-    const lastTurnOf = (name: string) => said.findLastIndex((turn) => turn.name === name);
+    const lastTurnOf = (name: string) => transcript.findLastIndex((turn) => turn.name === name);
     return names.filter((name) => !agreeing.has(name)).sort((a, b) => lastTurnOf(a) - lastTurnOf(b));
   };
   const highest = (scores: readonly number[]) => listWaiting()[scores.indexOf(Math.max(...scores))];
@@ -40,10 +40,14 @@ export async function runChatStep(run: StepRun, step: FlowStep<'chat'>) {
         const members = await Promise.all(
           listWaiting().map((name) => findFitting(agent, { who: whoIs(name) })),
         );
-        const [near] = await discoverAll(agent, [oneLine(said.at(-1)?.text || text, 500).toWellFormed()], {
-          similarityMin: 0,
-          among: members.flatMap(([member]) => member?.did ?? []),
-        });
+        const [near] = await discoverAll(
+          agent,
+          [oneLine(transcript.at(-1)?.text || text, 500).toWellFormed()],
+          {
+            similarityMin: 0,
+            among: members.flatMap(([member]) => member?.did ?? []),
+          },
+        );
         return highest(
           members.map(
             ([member]) => near?.hits.find((hit) => hit.agent === member?.did)?.factors.similarity ?? 0,
@@ -79,7 +83,7 @@ export async function runChatStep(run: StepRun, step: FlowStep<'chat'>) {
         answer: `You moderate. Write "name: your question" to one of ${names.join(', ')}; or DONE: and the conclusion.`,
         read: (output) => [...readNamedLines(output, [...names, 'DONE'])][0],
       });
-      said.push({ name: 'moderator', text: words });
+      transcript.push({ name: 'moderator', text: words });
       return name === 'DONE' ? undefined : name;
     },
   };
@@ -104,7 +108,7 @@ export async function runChatStep(run: StepRun, step: FlowStep<'chat'>) {
         .filter(Boolean)
         .join(' ');
       const { value, from } = await ask({ part: `say.${turn}`, who: whoIs(name), answer, read: outputText });
-      said.push({ name, text: value });
+      transcript.push({ name, text: value });
       author = from;
       // A new statement resets the agreement to its author alone.
       if (step.until === undefined || !isAgreement(value)) agreeing.clear();
@@ -115,12 +119,13 @@ export async function runChatStep(run: StepRun, step: FlowStep<'chat'>) {
   }
   const reason = await talk();
   const isSettled =
-    agreeing.size === names.length || (step.word !== undefined && said.at(-1)?.text.includes(step.word));
+    agreeing.size === names.length ||
+    (step.word !== undefined && transcript.at(-1)?.text.includes(step.word));
   if (step.until !== undefined && !isSettled) {
     throw stepFailure(`The chat ended without agreement: ${reason}.`);
   }
   return {
-    output: said.map((turn) => `${turn.name}: ${turn.text.replaceAll('\n', '\n  ')}`).join('\n'),
+    output: transcript.map((turn) => `${turn.name}: ${turn.text.replaceAll('\n', '\n  ')}`).join('\n'),
     author,
     reason,
   };

@@ -46,7 +46,7 @@ export async function withAwardAccount<End>(
   const { grant, task } = given;
   if (Object.keys(grant).length === 0) return awaitEnd({ close: async (stated) => toTaskCost(stated) });
 
-  const own = await openAccount(run.agent, {
+  const openedAccount = await openAccount(run.agent, {
     budget: grant,
     outer: readWorkScope()?.terms?.account,
     ledger: findTaskLedger(run, given, isResumed),
@@ -56,14 +56,16 @@ export async function withAwardAccount<End>(
   let closing: Promise<unknown> | undefined;
 
   async function close(stated: Spending): Promise<TaskCost> {
-    closing ??= own.close();
+    closing ??= openedAccount.close();
     await closing;
-    return toTaskCost(maxSpending(stated, own.account.gone));
+    return toTaskCost(maxSpending(stated, openedAccount.account.gone));
   }
 
-  const end = await awaitEnd({ address: await own.findLastingAddress(), close }).finally(() => close({}));
+  const end = await awaitEnd({ address: await openedAccount.findLastingAddress(), close }).finally(() =>
+    close({}),
+  );
 
-  const { calls, tokens, cost } = own.account.gone;
+  const { calls, tokens, cost } = openedAccount.account.gone;
   if (isResumed || calls + tokens + cost > 0) await leaveTaskLedger(run, task);
   return end;
 }

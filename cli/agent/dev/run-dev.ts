@@ -65,8 +65,8 @@ export async function runDev(paths: readonly string[], init: DevInit): Promise<v
   const stateKey = environment || !isAdded ? readProjectStateKey(project, environment) : undefined;
   if (stateKey !== undefined) process.env.AMPMESH_STATE_KEY ??= stateKey;
 
-  /** Moves all agents to an environment of their own, if a deployment has these. */
-  async function chooseEnvironment(loaded: Loaded, isRunning: boolean): Promise<string> {
+  /** Moves all agents to an environment of their own, if agents with their names are deployed or already run. */
+  async function chooseEnvironment(loaded: Loaded, { isRunning }: { isRunning: boolean }): Promise<string> {
     // Without an answer the agents cannot join either, and they report that. The check is repeated.
     const twin =
       environment === undefined && (await findTwin(access!, loaded, isRunning).catch(() => undefined));
@@ -206,9 +206,10 @@ function superviseAgents(
 
   async function followEnvironment(): Promise<void> {
     const checked = started;
-    if (checked === undefined || (await chooseEnvironment(checked.loaded, true)) === checked.environment) {
-      return;
-    }
+    if (checked === undefined) return;
+
+    const wantedEnvironment = await chooseEnvironment(checked.loaded, { isRunning: true });
+    if (wantedEnvironment === checked.environment) return;
     if (started !== checked || isStopped) return;
 
     // The agents stop first, because their files may not load now.
@@ -240,7 +241,8 @@ function superviseAgents(
   function swap(next?: HostProcess, loaded?: Loaded): Promise<void> {
     swapping = swapping.then(async () => {
       await nodeReady;
-      const environment = loaded === undefined ? '' : await chooseEnvironment(loaded, current !== undefined);
+      const isRunning = current !== undefined;
+      const environment = loaded === undefined ? '' : await chooseEnvironment(loaded, { isRunning });
       started = loaded && { loaded, environment };
 
       const old = current;

@@ -34,16 +34,16 @@ export async function simulateAgents(
 ): Promise<void> {
   const { index, agentCount, nodes, log, noteAgents } = context;
   if (all.some(hasState)) stateKey ??= createAgentKey();
-  const own = all.filter((_, at) => at % agentCount === index);
-  const listNames = (agents: typeof own) => agents.map(({ name }) => name);
+  const ownAgents = all.filter((_, at) => at % agentCount === index);
+  const listNames = (agents: typeof ownAgents) => agents.map(({ name }) => name);
   noteAgents?.({
     kind: 'placed',
-    names: listNames(own),
-    starting: listNames(own.filter((definition) => definition.onStart)),
+    names: listNames(ownAgents),
+    starting: listNames(ownAgents.filter((definition) => definition.onStart)),
   });
 
   const callsSharedModels = context.hasModelServers === true && script === undefined;
-  await startAgents(own, {
+  await startAgents(ownAgents, {
     nodes,
     stateKey: stateKey && (await stateKey),
     measure(metric, value, name) {
@@ -57,7 +57,8 @@ export async function simulateAgents(
     beforeStart: () => sleep(warmUpMs),
     onStartEnded: (name) => noteAgents?.({ kind: 'finished', name }),
     onLog: (name, text) => log?.(name, text),
-    onWarning: (text) => log?.(own.length === 1 ? own[0]!.name : `an agent on n${index}`, text, true),
+    onWarning: (text) =>
+      log?.(ownAgents.length === 1 ? ownAgents[0]!.name : `an agent on n${index}`, text, true),
     onError(name, error) {
       noteAgents?.({ kind: 'failed', name });
       setTimeout(() => {

@@ -140,12 +140,18 @@ async function runForOrigin(
   signal.throwIfAborted();
   caller.note(`→ call for bids: ${goal}`, { isDetail: true });
   const limitMs = origin?.listener?.takesQuestions ? askingTimeoutMs : undefined;
-  const own = await openAccount(agent, { outer: inherited?.account, budget, signal, within, limitMs });
-  const { account } = own;
+  const openedAccount = await openAccount(agent, {
+    outer: inherited?.account,
+    budget,
+    signal,
+    within,
+    limitMs,
+  });
+  const { account } = openedAccount;
   onAccount?.(account);
-  records.follow(own.account);
+  records.follow(openedAccount.account);
 
-  const keyed = new KeyedParts(caller, { within, held, records, account: own });
+  const keyed = new KeyedParts(caller, { within, held, records, account: openedAccount });
   const limitAt = init.timeoutMs === undefined ? account.limitAt : endsAt;
   const attempts = account.address.isLastTry ? 1 : init.attempts;
   const trace = {
@@ -195,7 +201,7 @@ async function runForOrigin(
   ]);
   keyed.close();
   checks?.close();
-  const usage = await own.close();
+  const usage = await openedAccount.close();
   init.signal?.throwIfAborted();
   if (end.status === 'rejected') throw end.reason;
 

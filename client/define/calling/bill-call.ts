@@ -23,7 +23,7 @@ export function createBillStages(
     route: Route,
   ): Promise<CallOutput> {
     const { terms, signal, traceparent = startSpan(undefined, request.traceId).trace } = request;
-    const own = await openAccount(agent, {
+    const openedAccount = await openAccount(agent, {
       outer: terms?.account,
       budget,
       signal,
@@ -34,18 +34,20 @@ export function createBillStages(
     // attempt, and may have gone on spending.
     const isLasting = (options.key ?? options.ledger) !== undefined;
     if (!isLasting && (options.within?.journal.init.task.attempt ?? 1) > 1) {
-      own.account.addUnknown(agent.name);
+      openedAccount.account.addUnknown(agent.name);
     }
 
     const run = async () => {
-      const account = isLasting ? await own.findLastingAddress(true) : own.account.address;
+      const account = isLasting
+        ? await openedAccount.findLastingAddress(true)
+        : openedAccount.account.address;
       return route(
         { ...request, traceparent, terms: { ...terms, account } },
         { ...options, keepsAccount: !!budget },
       );
     };
     const [end] = await Promise.allSettled([run()]);
-    usage = (await own.close()) ?? { ...nothingSpent, unknown: [] };
+    usage = (await openedAccount.close()) ?? { ...nothingSpent, unknown: [] };
 
     // A durable run records the bill with the outcome.
     if (end.status === 'fulfilled') return { ...end.value, usage };
@@ -53,7 +55,7 @@ export function createBillStages(
       Object.assign(
         end.reason.facts,
         { usage },
-        own.account.hasRefused && own.account.isUsedUp && { isOwnBudget: true },
+        openedAccount.account.hasRefused && openedAccount.account.isUsedUp && { isOwnBudget: true },
       );
     }
     throw end.reason;

@@ -111,12 +111,12 @@ export class OwnClaims {
     const { expiresInMs, ...content } = statement;
     const entries = ownEntriesOf(this.#agent);
     const { listed, isResent } = await this.#listWithLast(statement, entries.recall(`claim ${name}`));
-    const own = listed.filter(({ id }) => !this.#isEnded(id));
-    for (const known of listed) if (!own.includes(known)) await this.#retract(known.id);
+    const standingClaims = listed.filter(({ id }) => !this.#isEnded(id));
+    for (const known of listed) if (!standingClaims.includes(known)) await this.#retract(known.id);
 
     // Checkers may have attested the first version of a resent claim, and do not get its id again.
-    const repeatable = isResent ? [] : own.filter((known) => isRepeat(known, statement));
-    const { same, endsClaims } = await plan(own, repeatable);
+    const repeatable = isResent ? [] : standingClaims.filter((known) => isRepeat(known, statement));
+    const { same, endsClaims } = await plan(standingClaims, repeatable);
     const claim = {
       id: makeId(),
       type: 'fact',
@@ -125,13 +125,14 @@ export class OwnClaims {
       ...(expiresInMs !== undefined && { expiresAt: Date.now() + expiresInMs }),
     } as const;
 
-    const retracts = same === undefined ? own.slice(0, retractsMax).map((known) => known.id) : [];
+    const retracts = same === undefined ? standingClaims.slice(0, retractsMax).map((known) => known.id) : [];
     const id = same?.id ?? (await writeClaim(this.#memory, claim, retracts));
     if (same === undefined) entries.remember(`claim ${name}`, JSON.stringify({ id, claim }));
     else if (endsClaims !== undefined) await this.#noteRepeat(same);
     this.#note(`${same ? 'has already claimed' : 'claims'} …${id.slice(-6)}`, { isDetail: !same });
 
-    for (const known of own) if (known.id !== id) await this.#retract(known.id, retracts.includes(known.id));
+    for (const known of standingClaims)
+      if (known.id !== id) await this.#retract(known.id, retracts.includes(known.id));
     return id;
   }
 

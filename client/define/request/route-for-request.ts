@@ -48,12 +48,20 @@ export function routeForRequest(route: Route, init: RequestRouteInit): Route {
     const hasClock = takesQuestions(options, origin) && options.timeoutMs === undefined && !options.delayMs;
     const clock = hasClock ? startClock(request.skill, init.quietMs, ended) : undefined;
     const onAsking = () => clock?.restart();
-    const own = await openListener(options, { agent, hint, scope, origin, lastingId, readsStored, onAsking });
+    const openedListener = await openListener(options, {
+      agent,
+      hint,
+      scope,
+      origin,
+      lastingId,
+      readsStored,
+      onAsking,
+    });
 
     function onAccepted(id: string): void {
       options.onAccepted?.(id);
       if (stored) {
-        followStoredQuestions(stored, id, own.origin.listener.id, ended.signal).catch((error) =>
+        followStoredQuestions(stored, id, openedListener.origin.listener.id, ended.signal).catch((error) =>
           ended.abort(error),
         );
       }
@@ -68,11 +76,11 @@ export function routeForRequest(route: Route, init: RequestRouteInit): Route {
     try {
       const signal = signalIn(undefined, ended.signal, request.signal);
       const followed = key !== undefined && { onAccepted, onWaiting };
-      return await send(own.origin, { ...request, signal }, { ...options, ...followed });
+      return await send(openedListener.origin, { ...request, signal }, { ...options, ...followed });
     } finally {
       clock?.stop();
       ended.abort(callEnded);
-      own.close();
+      openedListener.close();
     }
   }
 

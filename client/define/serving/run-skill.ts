@@ -299,18 +299,19 @@ export function createSkillRunner(
     }
     const freeDuring: Place['freeDuring'] = (wait) => whileWaiting(() => place.freeDuring(wait));
     const span = arrivedAt === undefined ? undefined : openSpan(request, consent, arrivedAt);
-    // A task by mail may have no trace, and the listeners of its broadcasts need one.
-    const ownTrace = span?.traceparent ?? traceparent ?? startSpan(undefined).trace;
+    // A task by mail may arrive without a trace. It then gets a new trace, which the listeners of its broadcasts need.
+    const handlerTraceparent = span?.traceparent ?? traceparent ?? startSpan(undefined).trace;
     const lendDuring: Place['freeDuring'] = (wait) =>
-      whileWaiting(() => place.lendDuring(wait, traceIdOf(ownTrace)));
+      whileWaiting(() => place.lendDuring(wait, traceIdOf(handlerTraceparent)));
     const id = request.step?.id ?? request.work.id;
-    const served = origin && beginRequest(agent, origin, { name: self.name, workId: id, isKeyed: !!keyed });
+    const handlerRequest =
+      origin && beginRequest(agent, origin, { name: self.name, workId: id, isKeyed: !!keyed });
     const scope = openScope({
-      request: served,
+      request: handlerRequest,
       consent,
       signal,
       deadlineAt,
-      traceparent: ownTrace,
+      traceparent: handlerTraceparent,
       terms: toScopeTerms({ ...request.terms, account }),
       from: did,
       family: keyed?.journal,
@@ -327,7 +328,7 @@ export function createSkillRunner(
       traceparent: span?.traceparent ?? traceparent,
       tracestate,
     });
-    if (served?.reporter) showPartials(work, served.reporter);
+    if (handlerRequest?.reporter) showPartials(work, handlerRequest.reporter);
     // The reader of a stream may wait for another skill that shares these places.
     const awaitReader: Place['freeDuring'] = (wait) =>
       pauseDuring!(() => (limiter === shared ? place.lendDuring(wait, did, stalledMs) : wait()));
@@ -363,8 +364,8 @@ export function createSkillRunner(
       if (leavesBranch) await reportUnknown(agent, scope);
 
       const end = hasFailed ? { error: `${skill.name} has failed.` } : {};
-      if (served?.reporter) {
-        await served.reporter.close(hasFailed && keyed?.journal.willResume ? undefined : end);
+      if (handlerRequest?.reporter) {
+        await handlerRequest.reporter.close(hasFailed && keyed?.journal.willResume ? undefined : end);
       }
     }
   }

@@ -51,7 +51,7 @@ def unit(vectors):
 def add_definitions(words, vectors, weights, wordnet):
     """A word alone tells the model little.
 
-    Each word moves towards its definitions, and towards definitions that contain it .
+    Each word moves towards its definitions, and towards definitions that contain it.
     """
     ranks = {word: rank for rank, word in enumerate(words)}
     find = functools.cache(lambda word: next((ranks[one] for one in [word, *bases_of(word)] if one in ranks), None))

@@ -77,12 +77,12 @@ export function raceAddresses(libp2p: MeshLibp2p, clock: Clock, race: RaceInit):
   }
 
   async function run(address: string): Promise<void> {
-    const own = new AbortController();
+    const dialController = new AbortController();
     let state: DialState = 'silent';
     const enter = (next: DialState) => {
       state = next;
       // A dial through a connected neighbour counts as answered.
-      running.set(own, {
+      running.set(dialController, {
         sinceMs: clock.nowMs(),
         isAnswered: next !== 'silent' || isViaRelay(address),
         state,
@@ -91,17 +91,17 @@ export function raceAddresses(libp2p: MeshLibp2p, clock: Clock, race: RaceInit):
       plan();
     };
     const cancelLimit = clock.setTimer(clock.nowMs() + race.silentMs, () => {
-      if (state === 'silent' && ipOf(address) !== undefined && !isRelayed(address)) own.abort();
+      if (state === 'silent' && ipOf(address) !== undefined && !isRelayed(address)) dialController.abort();
     });
     enter('silent');
     try {
-      resolve(await dialOne(libp2p, address, own.signal, () => enter('no-handshake')));
+      resolve(await dialOne(libp2p, address, dialController.signal, () => enter('no-handshake')));
       isOver = true;
     } catch (error) {
       if (!isOver) race.onState(address, stateOf(error) ?? state);
     }
     cancelLimit();
-    running.delete(own);
+    running.delete(dialController);
     plan();
   }
 

@@ -124,7 +124,7 @@ class SharedEvents:
                     await self._review(due[start : start + BATCH_MAX])
 
     async def _review(self, events: Sequence[SharedEvent]) -> None:
-        """If no replica is running an event or has finished it, the replicas that keep the event choose which runs it."""
+        """If no replica runs an event or has finished it, the replicas that keep the event choose its runner."""
         asked = [{"key": shared.key, "at": shared.at} for shared in events]
         others = await self._list_others()
         replies = await asyncio.gather(*(self._ask(did, asked) for did in others))

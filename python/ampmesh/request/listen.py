@@ -39,16 +39,16 @@ class RequestListeners:
 
     @contextmanager
     def listening(self, id: str, listener: Listener) -> Iterator[None]:
-        same = self._by_id.setdefault(id, [])
-        same.append(listener)
+        listeners = self._by_id.setdefault(id, [])
+        listeners.append(listener)
         questions = self._questions.setdefault(id, Holders())
         questions.release()
         try:
             yield
         finally:
-            same.remove(listener)
+            listeners.remove(listener)
             questions.release()
-            if not same:
+            if not listeners:
                 del self._by_id[id]
                 del self._questions[id]
 
@@ -59,14 +59,15 @@ class RequestListeners:
 
     async def _take(self, note: Message) -> Message:
         """All listeners get a report, and the latest one gets a question."""
-        same = self._by_id.get(note["to"], [])
-        own = {kind: note[kind] for kind in ("report", "question", "isHeld") if note.get(kind)}
-        if same and "question" in own:
-            return await self._questions[note["to"]].hold(same[-1](own))
+        listeners = self._by_id.get(note["to"], [])
+        payload = {kind: note[kind] for kind in ("report", "question", "isHeld") if note.get(kind)}
+        if listeners and "question" in payload:
+            latest_listener = listeners[-1]
+            return await self._questions[note["to"]].hold(latest_listener(payload))
 
         reply: Message = {"state": "closed"}
-        for listener in [*same]:
-            reply = await listener(own)
+        for listener in [*listeners]:
+            reply = await listener(payload)
         return reply
 
     async def send_up(self, to: ListenerAddress, note: Message) -> Message:

@@ -46,7 +46,7 @@ class HandlerWatch:
 
     @property
     def stall_ms(self) -> int:
-        """How long the handler has run since it last waited for other agents, or 0 if they may have caused the delay."""
+        """The time since the handler last waited for other agents, or 0 if they may have caused the delay."""
         life = self._life
         # After a failure, a sound handler may pause before it tries again.
         if life is None or life.wait_count > 0 or life.has_failed_wait:

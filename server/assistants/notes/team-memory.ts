@@ -19,7 +19,7 @@ const rememberedMax = 1_024;
 export function openTeamMemory(init: LessonsInit) {
   const { assistant, consent, workspace } = init;
   const searchLocal = openLocalNotes();
-  const found = new Map<string, Note>();
+  const rememberedNotes = new Map<string, Note>();
 
   return {
     consent,
@@ -41,14 +41,14 @@ export function openTeamMemory(init: LessonsInit) {
         label: assistant.label.read(),
       });
 
-      for (const note of result.notes) found.set(note.id, note);
-      trimOldest(found, rememberedMax);
+      for (const note of result.notes) rememberedNotes.set(note.id, note);
+      trimOldest(rememberedNotes, rememberedMax);
       return result;
     },
 
     /** A note that a search has found, with its current state. @throws AmpError AMP-2202 */
     async read(id: string): Promise<Note> {
-      const note = found.get(id);
+      const note = rememberedNotes.get(id);
       if (note === undefined) {
         throw new AmpError(
           'AMP-2202',

@@ -84,8 +84,8 @@ function listParticipants(
   };
   const numbersOf = (isOwn: (source: Evidence) => boolean) =>
     sources.flatMap((source, at) => (isOwn(source) ? at + 1 : []));
-  const found = [...sources, ...passages, ...(research?.passages ?? [])].filter(({ owner }) => owner);
-  const folders = [...Map.groupBy(found, ({ owner }) => owner!)].map(([did, own]): Participant => {
+  const ownedEvidence = [...sources, ...passages, ...(research?.passages ?? [])].filter(({ owner }) => owner);
+  const folders = [...Map.groupBy(ownedEvidence, ({ owner }) => owner!)].map(([did, own]): Participant => {
     const cited = new Set(sources.flatMap(({ owner, file }) => (owner === did && file) || []));
     const offered = countOf(new Set(own.map(({ text }) => text)).size, 'passage');
     return {
@@ -115,7 +115,7 @@ function listParticipants(
       ...(choice === undefined ? [] : [`Voted for “${oneLine(choice, 80)}”`]),
     ];
     const own = numbersOf(({ by, owner }) => owner === undefined && by === name);
-    const isOnlyFolder = bids.length === 0 && found.some(({ owner }) => owner === did);
+    const isOnlyFolder = bids.length === 0 && ownedEvidence.some(({ owner }) => owner === did);
     return contributed.length === 0 || isOnlyFolder
       ? []
       : [{ name, role: isLead ? 'lead' : 'member', ...place(did), contributed, sources: own }];

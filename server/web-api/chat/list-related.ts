@@ -10,13 +10,13 @@ const isCorrection = ({ version }: Evidence) => version?.startsWith(correctionPr
 
 /** Only passages that the question's search found are considered. */
 export function listRelated({ team }: JobView, sources: readonly Evidence[]): readonly RelatedSource[] {
-  const found = [...sources, ...(team?.passages ?? []), ...(team?.research?.passages ?? [])];
+  const allEvidence = [...sources, ...(team?.passages ?? []), ...(team?.research?.passages ?? [])];
   // A file that only names another may not be newer, so the answer's notes say what is known about it.
-  const pairs = findLaterVersions(found).filter(({ isReference }) => !isReference);
+  const pairs = findLaterVersions(allEvidence).filter(({ isReference }) => !isReference);
   const listLater = (document: Evidence, number: number) =>
     pairs
-      .filter(({ earlier }) => isSameFile(found[earlier]!, document))
-      .map(({ later }) => found[later]!)
+      .filter(({ earlier }) => isSameFile(allEvidence[earlier]!, document))
+      .map(({ later }) => allEvidence[later]!)
       .map(
         (source): RelatedSource => ({
           source,
@@ -26,7 +26,7 @@ export function listRelated({ team }: JobView, sources: readonly Evidence[]): re
       );
   const related = sources.flatMap((cited, at): RelatedSource[] => {
     if (!isCorrection(cited)) return listLater(cited, at + 1);
-    const source = found.find(
+    const source = allEvidence.find(
       (passage) =>
         passage.owner === cited.owner &&
         !isCorrection(passage) &&

@@ -58,11 +58,11 @@ export function AgentList({ now, node }: { readonly now: ShownNow; readonly node
     () => value?.agents.filter((agent) => (node ?? agent.node) === agent.node) ?? [],
     [value, node],
   );
-  const all = useMemo(() => groupAgents(here), [here]);
+  const agentGroups = useMemo(() => groupAgents(here), [here]);
 
   const describe = ({ name, group, node: did, skills }: ShownAgent) =>
     [group, name, nameMachine(now, did), ...skills.flatMap((skill) => [skill.name, skill.text])].join('\n');
-  const fitting = all.filter(([, replicas]) => replicas.some((replica) => fits(describe(replica))));
+  const fitting = agentGroups.filter(([, replicas]) => replicas.some((replica) => fits(describe(replica))));
   const [shown, more] = useFirst(fitting, 25);
   const rows = shown.map(([name, replicas]) => [
     [pageLink(agentPlace(name), name), replicas[0]!.isPerson && small('a person')],
@@ -83,14 +83,14 @@ export function AgentList({ now, node }: { readonly now: ShownNow; readonly node
     value &&
       card(
         awayCount === 0 ? online : `${online} online, ${awayCount} away`,
-        all.length === 0 &&
+        agentGroups.length === 0 &&
           emptyState(
             'agents',
             'No agent runs here yet',
             'Write one, and run it:',
             command('ampmesh agent new writer\nampmesh add writer.yaml'),
           ),
-        all.length > 0 && rows.length === 0 && para('quiet', 'No agent matches the filter.'),
+        agentGroups.length > 0 && rows.length === 0 && para('quiet', 'No agent matches the filter.'),
         rows.length > 0 && rowsTable(['Agent', 'State', 'Skills', 'Machines'], rows),
         more,
       ),

@@ -22,9 +22,9 @@ const withoutText =
   'Its text is not available here. A node keeps it only in memory, and does not pass on one that may be private.';
 
 export function WorkCard({ now, work: { value, error }, skill, place }: WorkProps) {
-  const all = value?.entries ?? [];
-  const failures = all.filter((entry) => isFailed(entry) && (!skill || entry.skill === skill));
-  const listed = skill === null ? all : failures;
+  const allEntries = value?.entries ?? [];
+  const failures = allEntries.filter((entry) => isFailed(entry) && (!skill || entry.skill === skill));
+  const listed = skill === null ? allEntries : failures;
   const [shown, more] = useFirst(foldRepeats(listed), 6);
   const seesAll = now.me.may.includes('operate');
   const totalCount = (value?.counts ?? [])
@@ -33,7 +33,7 @@ export function WorkCard({ now, work: { value, error }, skill, place }: WorkProp
 
   return card(
     'Recent work',
-    all.some(isFailed) &&
+    allEntries.some(isFailed) &&
       linkTabs('Work to show', [
         [place, 'All', skill === null],
         [
@@ -52,7 +52,7 @@ export function WorkCard({ now, work: { value, error }, skill, place }: WorkProp
       ),
     value &&
       shown.length === 0 &&
-      para('quiet', all.length > 0 ? 'No failures.' : 'No work in the last seven days.'),
+      para('quiet', allEntries.length > 0 ? 'No failures.' : 'No work in the last seven days.'),
     ul('list work', shown.map(drawEntries)),
     more,
     value?.gaps.map((gap) => para('notice warning', gap)),

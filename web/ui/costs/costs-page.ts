@@ -58,14 +58,14 @@ export function CostsPage({ now, query }: { readonly now: ShownNow; readonly que
 
   const person = query.get('person');
   const scope = new URLSearchParams({ since: days[0]!, ...(person !== null && { person }) });
-  const all = useUsage(`${scope}&by=day`);
-  const { value: report, error = all.error } = useUsage(
+  const dailyUsage = useUsage(`${scope}&by=day`);
+  const { value: report, error = dailyUsage.error } = useUsage(
     `${scope}&by=day,${by === 'run' ? 'run,person&outside=true' : by}`,
   );
   const budgets = useUsage('by=server,person');
   const runs = useRuns(now).value ?? [];
-  const total = sumUsage(all.value?.usage ?? []);
-  const today = sumUsage(all.value?.usage.filter(({ day }) => day === days.at(-1)) ?? []);
+  const total = sumUsage(dailyUsage.value?.usage ?? []);
+  const today = sumUsage(dailyUsage.value?.usage.filter(({ day }) => day === days.at(-1)) ?? []);
   const unit = (pick('unit') ?? (total.cost === 0 ? 'tokens' : 'cost')) as Unit;
 
   const chosen = { by, days: String(dayCount), unit };
@@ -94,7 +94,7 @@ export function CostsPage({ now, query }: { readonly now: ShownNow; readonly que
         `These machines have not answered, so their costs are missing: ${report.missing.join(', ')}.`,
       ),
     report?.isCut && para('notice warning', 'There are too many rows, so the cheapest are left out.'),
-    all.value &&
+    dailyUsage.value &&
       div(
         'tiles figures',
         figure('Today', moneyText(today.cost), `${compact.format(today.tokens)} tokens`),

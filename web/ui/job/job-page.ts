@@ -204,23 +204,23 @@ function drawAnswer({ answer, files, end, view }: JobMoment, mayAsk: boolean) {
 
 /** A timeline player that follows the present until the user seeks, and follows again once it catches up. */
 function useJobTime(lengthMs: number) {
-  const own = usePlayer(lengthMs, false, false);
+  const playback = usePlayer(lengthMs, false, false);
   const [isLive, setLive] = useState(true);
   function seek(ms: number): void {
-    own.seek(ms);
+    playback.seek(ms);
     setLive(ms >= lengthMs);
   }
   useEffect(() => {
-    if (!isLive && own.atMs >= lengthMs) seek(lengthMs);
-  }, [own.atMs]);
+    if (!isLive && playback.atMs >= lengthMs) seek(lengthMs);
+  }, [playback.atMs]);
   function toggle(way: -1 | 1): void {
     if (isLive) seek(way > 0 ? 0 : lengthMs - 1);
-    own.toggle(way);
+    playback.toggle(way);
   }
   return {
     isLive,
     goLive: () => seek(lengthMs),
-    player: { ...own, seek, toggle, atMs: isLive ? lengthMs : own.atMs },
+    player: { ...playback, seek, toggle, atMs: isLive ? lengthMs : playback.atMs },
   };
 }
 

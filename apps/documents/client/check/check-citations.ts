@@ -44,14 +44,15 @@ export function checkCitations(
   const given = [...background, listCounts(prose, citedAnywhere.length)].flatMap(factsOf);
   const tableScales = findDeclaredScales(prose);
   const sentences = splitSentences(prose).map(({ text, cited, end }) => {
-    let own = sources;
-    if (cited.length > 0) own = textsOf(cited);
-    else if (needsCitations) own = textsOf(citedAnywhere);
+    let checkedSources = sources;
+    if (cited.length > 0) checkedSources = textsOf(cited);
+    else if (needsCitations) checkedSources = textsOf(citedAnywhere);
 
     const claim = text.replace(listMarker, '').replaceAll(citation, ' ; ');
     const claimed = findFacts(claim, { tableScales });
-    const stated = own.flatMap(factsOf);
-    const hasOwnWords = listOwnWords(claim, [...own, ...claimed.map((fact) => fact.text)]).length > 0;
+    const stated = checkedSources.flatMap(factsOf);
+    const hasOwnWords =
+      listOwnWords(claim, [...checkedSources, ...claimed.map((fact) => fact.text)]).length > 0;
     const known = [...stated, ...given];
     const unstated = claimed.filter(
       (fact) =>
@@ -62,7 +63,7 @@ export function checkCitations(
           hasOwnWords,
         ),
     );
-    return { text, cited, end, own, claim, claimed, stated, unstated, hasOwnWords };
+    return { text, cited, end, own: checkedSources, claim, claimed, stated, unstated, hasOwnWords };
   });
   const { derived, doubts } = findDerived(sentences, background.slice(0, 1).flatMap(factsOf), onRemark);
 

@@ -194,17 +194,19 @@ function listProducts(fact: Fact, numbers: readonly Fact[]): readonly Result[] {
     [{ kind: '%', factor: 1 }],
   );
   const plain = numbers.filter((fact) => kindOf(fact) !== '%');
-  const all = listValues(plain);
+  const plainValues = listValues(plain);
   const alike = listAlike(fact, plain);
   const areAlike = ({ operands: [a, b] }: Result) => !a!.units || !b!.units || isSameUnit(a!.units, b!.units);
   if (kindOf(fact) === '%') {
-    return combine(all, all, {
+    return combine(plainValues, plainValues, {
       'a ÷ b': (a, b) => (100 * a) / b,
       '(a − b) ÷ b': (a, b) => (100 * (a - b)) / b,
       'a ÷ (a + b)': (a, b) => (100 * a) / (a + b),
     }).filter(({ operands: [a, b] }) => kindOf(a!) === kindOf(b!));
   }
-  const others = all.filter((operand) => fact.units === undefined || kindOf(operand.fact) !== kindOf(fact));
+  const others = plainValues.filter(
+    (operand) => fact.units === undefined || kindOf(operand.fact) !== kindOf(fact),
+  );
   const periods = listValues(periodCounts.map(toFactor));
   const rates = alike.filter(
     ({ fact: { per } }) =>
@@ -213,8 +215,8 @@ function listProducts(fact: Fact, numbers: readonly Fact[]): readonly Result[] {
   );
   // Money divided by a price is a quantity.
   const quantities = combine(
-    all,
-    all.filter((operand) => operand.fact.per || !fact.units),
+    plainValues,
+    plainValues.filter((operand) => operand.fact.per || !fact.units),
     { 'a ÷ b': (a, b) => a / b },
   ).filter(areAlike);
   return [

@@ -341,7 +341,7 @@ function findSpelledNumbers(text: string) {
     index,
     end: index + word.length,
   }));
-  const found: { at: number; text: string; value: number }[] = [];
+  const spelledNumbers: { at: number; text: string; value: number }[] = [];
   for (let first = 0; first < words.length; first += 1) {
     let joined = '';
     let best = { last: -1, value: 0 };
@@ -357,11 +357,11 @@ function findSpelledNumbers(text: string) {
     }
     const at = words[first]!.index;
     if (best.last >= 0 && text[at - 1] !== '-') {
-      found.push({ at, text: text.slice(at, words[best.last]!.end), value: best.value });
+      spelledNumbers.push({ at, text: text.slice(at, words[best.last]!.end), value: best.value });
     }
     first = Math.max(first, best.last);
   }
-  return found;
+  return spelledNumbers;
 }
 
 /** Danish "to time" is two hours, but its plural would be "timer". */

@@ -84,12 +84,12 @@ export function findDerived(
         const formulas = listWrittenFormulas(claim, claimed).filter((writtenFormula) =>
           writtenFormula.operands.every((part) => operands.includes(part)),
         );
-        const found =
+        const derivation =
           deriveFact(scaled, operands, true) ??
           formulas
             .map((writtenFormula) => matchFormula(fact, writtenFormula.values, writtenFormula.operands))
             .find(Boolean);
-        const result = found ?? (mayHide ? deriveHidden(fact, shown, amounts) : undefined);
+        const result = derivation ?? (mayHide ? deriveHidden(fact, shown, amounts) : undefined);
         if (result === undefined) continue;
         const name = fact.phrase ?? fact.text;
         const formula = oneLine(result.formula, 200);
@@ -104,7 +104,7 @@ export function findDerived(
           doubts.set(fact, `The formula beside ${name} gives ${Number(wrong.values[0]!.toPrecision(10))}.`);
         } else if (result.hasOtherUnit || ignoresHeader(fact, result, stated)) {
           doubts.set(fact, `The unit or scale of ${name} may be wrong. Its digits equal ${formula}.`);
-        } else if (!found) {
+        } else if (!derivation) {
           onRemark?.(
             `No source states ${name}. It equals ${formula}.${hasDirection(result) ? ' Its direction was not checked.' : ''}`,
           );

@@ -163,10 +163,8 @@ export function* listSteps(
           (digits > 1 || kindOf(fact) === '%') && !/[.,]\d?0$/.test(fact.text) && term.formula.includes('÷');
         // Boxes and days come whole.
         const whole = isMoney(fact) || kindOf(fact) === '%' ? [] : [Math.ceil(value), Math.floor(value)];
-        const roundedDigits = Math.min(12, Math.max(digits, value < 10 ? 1 : 2)));
-const rounded = mayRound
-          ? [Number(value.toPrecision(roundedDigits), ...whole]
-          : [];
+        const roundedDigits = Math.min(12, Math.max(digits, value < 10 ? 1 : 2));
+        const rounded = mayRound ? [Number(value.toPrecision(roundedDigits)), ...whole] : [];
         return [
           { ...term, value },
           ...rounded.map((near) => ({ ...term, value: near, formula: `${term.formula}, rounded` })),

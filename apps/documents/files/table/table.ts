@@ -169,7 +169,7 @@ export function layOutTable(read: Records): Layout | undefined {
   // So far, the warnings concern broken quoting and columns beyond the limit.
   const omissions = [...warnings];
   warnings.push(...doubtFrame(records, frame, offset));
-  const all = keepRows(records, {
+  const keptRows = keepRows(records, {
     frame,
     width: names.length,
     notes,
@@ -184,25 +184,27 @@ export function layOutTable(read: Records): Layout | undefined {
     countFilled(record.slice(namedCount)) > 0 &&
     // Finds a number such as `12,50` or `1.200,500`, whose comma may have been read as a delimiter.
     /(?:^|,)[^,\d]*\d+(?:\.\d{3})*,\d{2,3}(?!\d)/.test(record.join());
-  if (names.length > namedCount && all.records.some(mayBeSplit)) {
+  if (names.length > namedCount && keptRows.records.some(mayBeSplit)) {
     warnings.push(
       'Most rows have more cells than the header has names. If values contain commas without quotation marks, the columns are misread.',
     );
   }
   const choose = (isChosen: (row: number) => boolean): Rows => ({
-    ...all,
-    records: all.records.filter((_, row) => isChosen(row)),
-    numbers: all.numbers.filter((_, row) => isChosen(row)),
+    ...keptRows,
+    records: keptRows.records.filter((_, row) => isChosen(row)),
+    numbers: keptRows.numbers.filter((_, row) => isChosen(row)),
   });
-  const typed = typeColumns(names, all.records, read);
-  const summing = all.numbers.flatMap((number, row) => (read.summing?.has(number - offset - 1) ? row : []));
+  const typed = typeColumns(names, keptRows.records, read);
+  const summing = keptRows.numbers.flatMap((number, row) =>
+    read.summing?.has(number - offset - 1) ? row : [],
+  );
   const left = new Set([...findTotals(typed.columns), ...summing]);
   const footer = findFooter(read.isSample ? [] : typed.columns, left);
   for (const row of footer.isSure ? footer.rows : []) left.add(row);
   const data = choose((row) => !left.has(row));
   const totals = choose((row) => left.has(row));
   const { rows, warning } = fillBlockLabels(data, read.isSample ? [] : totals.numbers, typed.columns);
-  const isStruck = (row: number) => read.struck?.has(all.numbers[row]! - offset - 1) === true;
+  const isStruck = (row: number) => read.struck?.has(keptRows.numbers[row]! - offset - 1) === true;
   const remarks = [
     ...describeTotals(totals),
     ...(warning ? [warning] : []),
@@ -219,14 +221,14 @@ export function layOutTable(read: Records): Layout | undefined {
   if (
     !read.isSample &&
     !footer.isSure &&
-    left.has(all.records.length - 1) &&
+    left.has(keptRows.records.length - 1) &&
     contradictsTotal(
       typed.columns,
       [...left].sort((a, b) => a - b),
     )
   ) {
     warnings.push(
-      `The rows do not add up to the file’s own total in row ${all.numbers.at(-1)}. Some may be subtotals, rounded or missing.`,
+      `The rows do not add up to the file’s own total in row ${keptRows.numbers.at(-1)}. Some may be subtotals, rounded or missing.`,
     );
   }
   // A subtotal such as "Feb total" need not add up: it may be outdated, or include hidden rows.

@@ -69,30 +69,31 @@ export function findTotals(columns: readonly Column[]): readonly number[] {
   // `Total` in row after row is a group like others.
   const isCalled = (row: number, word: RegExp): boolean =>
     labels.some(({ cells }) => word.test(cells[row]!.trim()) && cells[row] !== cells[row - 1]);
-  const found: { row: number; isSure: boolean }[] = [];
-  const all: Sums = { sums: new Float64Array(numbers.length), count: 0 };
+  const totalRows: { row: number; isSure: boolean }[] = [];
+  const grandSums: Sums = { sums: new Float64Array(numbers.length), count: 0 };
   const part: Sums = { sums: new Float64Array(numbers.length), count: 0 };
   for (let row = 0; row < rowCount; row += 1) {
     const isNamed = isCalled(row, totalWordInside);
     const unnamedProof = filledOf(row) < usual ? proofs.blank : proofs.none;
     const proof = isNamed ? proofs.named : unnamedProof;
     const isLast = row === rowCount - 1;
-    const isSum = holds(numbers, row, part, proof) || holds(numbers, row, all, proof);
+    const isSum = holds(numbers, row, part, proof) || holds(numbers, row, grandSums, proof);
     // A total that is not the sum, because of rounding or hidden rows, still lacks the other labels of a row.
-    const isLikeEarlier = isNamed && filledOf(row) < usual && found.some(({ isSure }) => isSure);
+    const isLikeEarlier = isNamed && filledOf(row) < usual && totalRows.some(({ isSure }) => isSure);
     const looksLikeTotal = () => isCalled(row, totalWord) && (isLast || filledOf(row) < usual);
     if (isSum || isLikeEarlier || looksLikeTotal()) {
-      found.push({ row, isSure: isNamed || isLast });
+      totalRows.push({ row, isSure: isNamed || isLast });
       part.sums.fill(0);
       part.count = 0;
-    } else for (const each of [part, all]) addRow(each, numbers, row);
+    } else for (const each of [part, grandSums]) addRow(each, numbers, row);
   }
   const headings = findHeadings(numbers, rowCount - 1);
   if (headings.length > 0) return [...headings, rowCount - 1, ...summary];
-  if (found.length === 0 && isTotalOfRest(numbers, all)) return [0, ...summary];
+  if (totalRows.length === 0 && isTotalOfRest(numbers, grandSums)) return [0, ...summary];
   // A single matching sum in the middle of a table may be a coincidence. Several, or one at the end, are not.
-  const isLikely = found.every((total) => total.isSure) || (found.length > 1 && found.length <= rowCount / 3);
-  const likely = found.filter((total) => isLikely || total.isSure).map((total) => total.row);
+  const isLikely =
+    totalRows.every((total) => total.isSure) || (totalRows.length > 1 && totalRows.length <= rowCount / 3);
+  const likely = totalRows.filter((total) => isLikely || total.isSure).map((total) => total.row);
   const proven =
     summary.length === 0 && contradictsTotal(columns, likely) ? reconcile(numbers, rowCount - 1) : undefined;
   return [...(proven ?? likely), ...summary];
@@ -267,7 +268,7 @@ function isSummary(
   spreads: readonly Spread[],
   { first, rowCount }: { first: number; rowCount: number },
 ): boolean {
-  const told = new Set<number>();
+  const matchedKinds = new Set<number>();
   let other = 0;
   for (let row = first; row < rowCount; row += 1) {
     const cells = numbers.flatMap((column, at) =>
@@ -284,10 +285,10 @@ function isSummary(
       continue;
     }
     if (kind === 1 && cells.some(({ value, of }) => of.areWhole && !Number.isInteger(value))) return true;
-    if (kind > 1 || cells.some(({ value, step }) => digitsOf(value, step) > 2)) told.add(kind);
+    if (kind > 1 || cells.some(({ value, step }) => digitsOf(value, step) > 2)) matchedKinds.add(kind);
   }
-  const hasSumOrMean = told.has(0) || told.has(1);
-  return told.size > 1 && hasSumOrMean && other <= (rowCount - first) / 2;
+  const hasSumOrMean = matchedKinds.has(0) || matchedKinds.has(1);
+  return matchedKinds.size > 1 && hasSumOrMean && other <= (rowCount - first) / 2;
 }
 
 /** Whether a row is a summary row: at least one of its numbers, and nearly all of them, equal these sums. */

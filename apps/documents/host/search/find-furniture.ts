@@ -1,17 +1,21 @@
-/** Finds the passages of a document that are no search results: bare headings, page headers and footers, and fragments. */
+/** Finds the passages of a document that are no search results: bareHeadings headings, page headers and footers, and fragments. */
 import type { Excerpt } from '../../client/index.ts';
 
 const furnitureCharsMax = 160;
 /** A short text at the edge of this many pages is a header or footer. */
 const repeatsMin = 3;
+const firstNumber = /\d+/;
+const lastNumber = /\d+(?=\D*$)/;
 
 /** A text that occurs nowhere else stays searchable, such as the only line of a slide, or a stamp on its first page. */
 export function findFurniture(excerpts: readonly Excerpt[]): ReadonlySet<Excerpt> {
   const short = excerpts.filter(({ text }) => text.length <= furnitureCharsMax);
-  const bare = new Set(short.filter(({ text, heading }) => text.replace(/^#+/, '').trim() === heading));
-  const carried = new Set(
+  const bareHeadings = new Set(
+    short.filter(({ text, heading }) => text.replace(/^#+/, '').trim() === heading),
+  );
+  const headingsInUse = new Set(
     excerpts.flatMap((excerpt) =>
-      bare.has(excerpt) ? [] : [excerpt.title, excerpt.heading, ...(excerpt.parentHeadings ?? [])],
+      bareHeadings.has(excerpt) ? [] : [excerpt.title, excerpt.heading, ...(excerpt.parentHeadings ?? [])],
     ),
   );
   const atEdges = excerpts.filter(
@@ -20,15 +24,32 @@ export function findFurniture(excerpts: readonly Excerpt[]): ReadonlySet<Excerpt
       page !== undefined &&
       [excerpts[at - 1], excerpts[at + 1]].some((excerpt) => excerpt?.page !== page),
   );
-  const repeated = [/^/, /\d+/, /\d+(?=\D*$)/].flatMap((pageNumber) => {
-    // A page number changes with the page. Any other number that changes, such as a total, is content.
-    const groups = Map.groupBy(atEdges, ({ text, page }) =>
-      text.replace(pageNumber, (number) => number && `${Number(number) - page!}`),
-    );
-    return [...groups.values()].flatMap((group) => (group.length >= repeatsMin ? group.slice(1) : []));
-  });
+  // A header or footer has no page number, or has it as its first or its last number.
+  const repeated = [
+    ...listRepeats(atEdges, ({ text }) => text),
+    ...listRepeats(atEdges, (excerpt) => subtractPage(excerpt, firstNumber)),
+    ...listRepeats(atEdges, (excerpt) => subtractPage(excerpt, lastNumber)),
+  ];
   const fragments = short.filter(isFragment);
-  return new Set([...[...bare].filter(({ heading }) => carried.has(heading)), ...repeated, ...fragments]);
+  return new Set([
+    ...[...bareHeadings].filter(({ heading }) => headingsInUse.has(heading)),
+    ...repeated,
+    ...fragments,
+  ]);
+}
+
+/** The excerpts whose key occurs at least `repeatsMin` times, except the first excerpt with each key. */
+function listRepeats(excerpts: readonly Excerpt[], keyOf: (excerpt: Excerpt) => string): Excerpt[] {
+  const groups = [...Map.groupBy(excerpts, keyOf).values()];
+  return groups.flatMap((group) => (group.length >= repeatsMin ? group.slice(1) : []));
+}
+
+/**
+ * Subtracts the excerpt's page from one number in its text, so that "Page 3" and "Page 4" become equal.
+ * A number that does not rise with the page, such as a total, still tells the texts apart.
+ */
+function subtractPage({ text, page }: Excerpt, pageNumber: RegExp): string {
+  return text.replace(pageNumber, (number) => String(Number(number) - page!));
 }
 
 /** Footnote marks and punctuation say nothing. A short number says something only under a heading. */

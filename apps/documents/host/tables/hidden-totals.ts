@@ -37,9 +37,9 @@ export function describeHiddenTotals(
   rowCount = layout.rows.records.length,
 ): readonly string[] {
   const { columns, rows } = layout;
-  const all = Array.from({ length: Math.min(rowCount, limits.rows) }, (_, row) => row);
+  const allRows = Array.from({ length: Math.min(rowCount, limits.rows) }, (_, row) => row);
   const typed = columns.map(({ column }) => column);
-  const amounts = listAmounts(typed, all.length).map(countValues);
+  const amounts = listAmounts(typed, allRows.length).map(countValues);
   const nameRows = (some: readonly number[]) =>
     some
       .slice(0, namedMax)
@@ -55,15 +55,15 @@ export function describeHiddenTotals(
     ({ distinctCount }) => distinctCount > 1 && distinctCount <= rows.records.length / 3,
   );
   const orders = [
-    [all],
-    ...keys.slice(0, limits.keys).map(({ cells }) => [...Map.groupBy(all, (row) => cells[row]).values()]),
+    [allRows],
+    ...keys.slice(0, limits.keys).map(({ cells }) => [...Map.groupBy(allRows, (row) => cells[row]).values()]),
   ];
   for (const groups of amounts.length === 0 ? [] : orders) {
     const found = [groups, groups.map((group) => group.toReversed())]
       .flatMap((directed) =>
         keepSignificant(
           directed.flatMap((group) => findMatches(amounts, group)),
-          all.length,
+          allRows.length,
         ),
       )
       .map(({ row }) => row);

@@ -93,11 +93,13 @@ export async function loadTable(
     .slice(0, noticesMax);
   const schema = [
     `t has ${rowCount} rows and the columns ${described.join(', ').slice(0, 6_000)}.`,
-    ...(table.totals.length > 0 ? ['The table totals has the rows that sum up others.'] : []),
+    ...(table.totals.length > 0
+      ? ['Rows that hold totals of other rows are in a separate table, named totals.']
+      : []),
     ...notes,
   ];
   const lower = sql.toLowerCase();
-  const usesAll = /(?:select|distinct|,|\.)\s*\*|^\s*(?:from|summarize)\b|columns\s*\(/.test(lower);
+  const selectsAllColumns = /(?:select|distinct|,|\.)\s*\*|^\s*(?:from|summarize)\b|columns\s*\(/.test(lower);
   const isNamed = (name: string) =>
     new RegExp(
       `(?<![\\p{L}\\d_])${RegExp.escape(name.toLowerCase().replaceAll('"', '""'))}(?![\\p{L}\\d_])`,
@@ -112,7 +114,7 @@ export async function loadTable(
       ...(await describeRepeats(db, names, rowCount)),
       ...columns.flatMap(({ doubts, warnings }, at) => {
         if (isNamed(names[at]!) || isNamed(`#${at + 1}`)) return [...doubts, ...warnings];
-        return usesAll ? doubts : [];
+        return selectsAllColumns ? doubts : [];
       }),
     ]),
   ];

@@ -29,13 +29,13 @@ export function createHeartbeat({ announce, onProblem }: HeartbeatComponents): H
   const works = new Map<symbol, { readonly about: () => readonly string[]; readonly tellAtMs: number }>();
   let timer: ReturnType<typeof setTimeout> | undefined;
   /** The expiry and the items of the last heartbeat. */
-  let told = { untilMs: 0, about: new Set<string>() };
+  let lastHeartbeat = { untilMs: 0, about: new Set<string>() };
 
   function schedule(): void {
     clearTimeout(timer);
     const dues = [...works.values()].map(({ about, tellAtMs }) =>
-      about().every((topic) => told.about.has(topic))
-        ? Math.max(tellAtMs, told.untilMs - signMs / 2)
+      about().every((topic) => lastHeartbeat.about.has(topic))
+        ? Math.max(tellAtMs, lastHeartbeat.untilMs - signMs / 2)
         : tellAtMs,
     );
     if (dues.length > 0) timer = setTimeout(sendHeartbeat, Math.max(0, Math.min(...dues) - Date.now()));
@@ -45,17 +45,17 @@ export function createHeartbeat({ announce, onProblem }: HeartbeatComponents): H
     const nowMs = Date.now();
     const due = [...works.values()].filter((work) => work.tellAtMs <= nowMs).flatMap((work) => work.about());
     const about = [...new Set(due)].slice(0, aboutMax);
-    told = { untilMs: nowMs + signMs, about: new Set(due) };
+    lastHeartbeat = { untilMs: nowMs + signMs, about: new Set(due) };
     if (about.length > 0) announce(about, signMs).catch(onProblem);
     schedule();
   }
 
   /** Withdraws the heartbeats of finished work, so that other members need not wait for them to expire. */
   function takeBack(): void {
-    if (told.untilMs <= Date.now()) return;
+    if (lastHeartbeat.untilMs <= Date.now()) return;
     const going = new Set([...works.values()].flatMap((work) => work.about()));
-    const over = [...told.about].filter((topic) => !going.has(topic));
-    for (const topic of over) told.about.delete(topic);
+    const over = [...lastHeartbeat.about].filter((topic) => !going.has(topic));
+    for (const topic of over) lastHeartbeat.about.delete(topic);
     if (over.length > 0) announce(over.slice(0, aboutMax), 0).catch(onProblem);
   }
 

@@ -107,7 +107,7 @@ export async function followClues<One extends Holder>(
       parts.search([...facts], from),
     ]);
     for (const at of clues.length === 0 ? [0] : clues.keys()) {
-      const clueScores = scores.map((own) => own[at] ?? 0);
+      const clueScores = scores.map((holderScores) => holderScores[at] ?? 0);
       const clueIndex = clues.length === 0 ? undefined : from + at;
       recruit(clueScores, clueIndex);
     }

@@ -95,9 +95,9 @@ export async function chooseReaders(
       `This conversation has read ${owners.length} private sources, and a job can use ${jobLabelMax}. Start a new one, or use query.`,
     );
   }
-  const found = { passages, notes, isUnmatched, owners, checked, facts: followed?.facts ?? [] };
+  const material = { passages, notes, isUnmatched, owners, checked, facts: followed?.facts ?? [] };
   const hasEvidence =
-    found.facts.length > 0 || (passages.length > 0 && followed?.sources.hasRecords === true);
+    material.facts.length > 0 || (passages.length > 0 && followed?.sources.hasRecords === true);
   if (
     owners.length === 0 &&
     open?.brief === undefined &&
@@ -105,7 +105,7 @@ export async function chooseReaders(
     init.needs === undefined &&
     countNeededBids(init) === 0
   ) {
-    return { ...found, reasons: [] };
+    return { ...material, reasons: [] };
   }
   if (owners.length === 0 && open !== undefined) {
     // A count or a total matches no passage, and its data may be private.
@@ -120,11 +120,11 @@ export async function chooseReaders(
   if (owners.length === 0) {
     // A folder makes no offer to a guest.
     const isGuest = (await readRequesterIdentity(agent))?.identity.limits !== undefined;
-    return isGuest && passages.length > 0 ? { ...found, reasons: [] } : undefined;
+    return isGuest && passages.length > 0 ? { ...material, reasons: [] } : undefined;
   }
 
   const { admitted, reasons, models, remedy } = await admitBidders(agent, init, owners, made);
-  if (admitted.length === 0) return { ...found, reasons, remedy };
+  if (admitted.length === 0) return { ...material, reasons, remedy };
   if (init.isByzantine === true) {
     throw new AmpError('AMP-1502', 'A Byzantine vote cannot be erased, so it cannot use a private folder.');
   }

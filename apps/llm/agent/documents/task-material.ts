@@ -16,13 +16,13 @@ export async function gatherTaskMaterial(
   init: ModelAgentInit,
 ): Promise<readonly Block[]> {
   const quote = (passage: Excerpt) => ({ label: citePassage(passage), text: passage.text });
-  const own = (await findOwnPassages(init.documents, request)).map(quote);
-  if (work.attachments.length === 0) return own;
+  const ownPassages = (await findOwnPassages(init.documents, request)).map(quote);
+  if (work.attachments.length === 0) return ownPassages;
   const all = await Promise.all(
     work.attachments.map((file) => readAttachment(file, () => agent.blobs.get(file, work.from), init)),
   );
   const whole = all.map(({ block, file }) => block ?? describeUnread(file));
-  const isTooLong = !(await fitsContextWindow(init, [...own, ...whole, request]));
+  const isTooLong = !(await fitsContextWindow(init, [...ownPassages, ...whole, request]));
   const found = isTooLong ? await searchAttachments(all, request, init) : [];
   const isCut = isTooLong && found.length === 0;
   for (const { file, reason } of all.flatMap(({ unread }) => unread)) init.onProblem?.(`${file} ${reason}.`);
@@ -31,6 +31,10 @@ export async function gatherTaskMaterial(
       .filter(({ unread }) => isCut || unread.some(({ isMinor }) => isMinor !== true))
       .map(({ file }) => file.sha256),
   });
-  if (found.length === 0) return [...own, ...whole];
-  return [...own, ...whole.filter((block) => typeof block === 'string' || block.image), ...found.map(quote)];
+  if (found.length === 0) return [...ownPassages, ...whole];
+  return [
+    ...ownPassages,
+    ...whole.filter((block) => typeof block === 'string' || block.image),
+    ...found.map(quote),
+  ];
 }

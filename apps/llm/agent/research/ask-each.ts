@@ -71,24 +71,24 @@ export function createAskEach(member: Member, notebook: Notebook): DocumentTool<
       // An earlier lead may have asked the same.
       if (!teamOf(member).batches.some((batch) => batch.id === id)) await postNote(member, { batch });
       await untilItemsDone(member, { batch: batch.id, count }, context.signal!);
-      const found = listFindings(member, batch);
-      const sources = found.filter((source) => {
+      const batchFindings = listFindings(member, batch);
+      const sources = batchFindings.filter((source) => {
         left -= countTokens(labelOf(source) + source.text) + 8;
         return left >= 0;
       });
-      for (const [at, foundEntry] of found.entries()) {
+      for (const [at, foundEntry] of batchFindings.entries()) {
         const { by, owner, file, place } = foundEntry;
         const key = digestJson([question, owner, place]);
         const isSeen = at < sources.length || notebook.cut[key] === null;
         notebook.cut[key] = isSeen ? null : { by, owner, file, digest: digestSource(foundEntry) };
       }
       const { readCount, unread } = measureBatch(member, batch);
-      const cut = `Only ${sources.length} of ${found.length} results for “${oneLine(question, 100)}” fitted into the LLM’s context window.`;
-      const overflow = sources.length < found.length ? [cut] : [];
+      const cut = `Only ${sources.length} of ${batchFindings.length} results for “${oneLine(question, 100)}” fitted into the LLM’s context window.`;
+      const overflow = sources.length < batchFindings.length ? [cut] : [];
       const rest =
         overflow.length === 0
           ? 'Those read but not shown have nothing on the question.'
-          : `Ask the same question with a filter for the results of ${describeFiles(found.slice(sources.length))}.`;
+          : `Ask the same question with a filter for the results of ${describeFiles(batchFindings.slice(sources.length))}.`;
       const summary = `Read ${readCount} of ${countOf(files.length, 'file')}. ${rest}`;
       const failed = unread.length === 0 ? [] : [`Not read: ${oneLine(unread.join('; '), 1_000)}`];
       return {

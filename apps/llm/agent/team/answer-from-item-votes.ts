@@ -24,13 +24,13 @@ export async function answerFromItemVotes(
   signal: AbortSignal,
 ): Promise<Draft> {
   const { job } = member;
-  const all = await listItems(member, plan.each!);
-  const tallyAll = followItems(member, all.slice(0, itemsMax));
+  const allItems = await listItems(member, plan.each!);
+  const tallyAll = followItems(member, allItems.slice(0, itemsMax));
   await untilSpace(member, signal, () => tallyAll().every(({ next }) => next.length === 0));
   const { bids, options, items: notes } = teamOf(member);
   const tallies = tallyAll();
   const byItem = Map.groupBy(notes, ({ index }) => index);
-  const labelled = all.map(
+  const labelled = allItems.map(
     ({ label: item, text, file }, at): LabelledItem => ({
       item,
       file,
@@ -57,15 +57,15 @@ export async function answerFromItemVotes(
   const cut = labelled.filter(({ result, problem }) => result !== null && problem !== undefined);
   const failure =
     notes.findLast(({ isFailed }) => isFailed)?.text ?? gaveUps.at(-1)?.reason ?? 'no voter answered';
-  const reason = all.length > itemsMax ? `one job has at most ${itemsMax} items` : failure;
+  const reason = allItems.length > itemsMax ? `one job has at most ${itemsMax} items` : failure;
   const shown = rows.slice(1, files.length === 0 ? undefined : 1 + shownMax);
   const list = shown.map(
     ([item, , label, confidence]) => `- ${item}: ${label || '?'}${confidence && ` (${confidence})`}`,
   );
-  const rest = all.length - shown.length;
+  const rest = allItems.length - shown.length;
   return {
     text: [
-      `${all.length - left.length} of ${all.length} items are labelled. The most doubtful come first.`,
+      `${allItems.length - left.length} of ${allItems.length} items are labelled. The most doubtful come first.`,
       '',
       ...list,
       ...(rest > 0 ? ['', `The other ${rest} are in ${labelsFile}.`] : []),
@@ -74,7 +74,7 @@ export async function answerFromItemVotes(
     gaps: [
       ...(left.length === 0
         ? []
-        : [gap(`${left.length} of ${all.length} items: ${left.join('; ')}`, reason)]),
+        : [gap(`${left.length} of ${allItems.length} items: ${left.join('; ')}`, reason)]),
       ...(cut.length === 0
         ? []
         : [gap(`All of ${cut.map(({ item }) => item).join('; ')}`, cut[0]!.problem!)]),

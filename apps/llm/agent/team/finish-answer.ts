@@ -66,7 +66,7 @@ async function judgeDraft(member: Member, draft: Draft): Promise<{ text: string;
   const isUnsourced = checked.isUngrounded && checked.missing === undefined;
   const hasWrongFigure = numbers !== undefined && !checked.isUngrounded && checked.faults.some(isWrongFigure);
   const undone = await listUndoneSteps(member);
-  const found = [
+  const foundGaps = [
     ...gaps,
     ...undone,
     ...(checked.missing === undefined || undone.length > 0
@@ -111,7 +111,7 @@ async function judgeDraft(member: Member, draft: Draft): Promise<{ text: string;
   return {
     text: numbers ? replaceCitations(marked, (number) => numbers.indexOf(number) + 1 || undefined) : marked,
     outcome: {
-      missing: [...draft.gaps, ...found.map((gap) => ({ ...gap, isOfDraft: true }))].slice(0, 64),
+      missing: [...draft.gaps, ...foundGaps.map((gap) => ({ ...gap, isOfDraft: true }))].slice(0, 64),
       sources,
       notes: typedNotes.map(textOfNote),
       ...(typedNotes.length > 0 && { typedNotes }),

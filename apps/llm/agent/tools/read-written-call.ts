@@ -25,15 +25,15 @@ export function readWrittenCall(whole: string, tools: readonly ToolDescription[]
   )) {
     const lead = text.slice(0, index);
     const tool = tools.find((description) => description.name === name);
-    const found =
+    const writtenCall =
       name === undefined
         ? readJsonCall(text.slice(index))
         : tool && readXmlCall(text.slice(index + opening.length), tool);
     if (
-      found === undefined ||
-      !tools.some((description) => description.name === found.name) ||
-      typeof found.input !== 'object' ||
-      found.input === null
+      writtenCall === undefined ||
+      !tools.some((description) => description.name === writtenCall.name) ||
+      typeof writtenCall.input !== 'object' ||
+      writtenCall.input === null
     ) {
       continue;
     }
@@ -42,7 +42,7 @@ export function readWrittenCall(whole: string, tools: readonly ToolDescription[]
     const hasProseAround = /\p{L}{2} /u.test(lead) && /\}\s*```\s*\p{L}/u.test(text);
     const isExplained = lead.length > leadCharsMax || hasProseAround;
     const isExample = isInInlineCode || (!tagged.test(lead + opening) && isExplained);
-    if (!isExample) return { id: makeId(), name: String(found.name), input: found.input };
+    if (!isExample) return { id: makeId(), name: String(writtenCall.name), input: writtenCall.input };
   }
   return undefined;
 }

@@ -113,8 +113,8 @@ function toQuery(
   { compared, ordered = [] }: Plan,
   { table, queries, names }: PlannedPart,
 ): PartQuery {
-  const found = run.tables.find(({ name }) => name === table);
-  const positions = found && listLayouts(found).positions;
+  const namedTable = run.tables.find(({ name }) => name === table);
+  const positions = namedTable && listLayouts(namedTable).positions;
   const silent = new Set(run.settled.filter(({ gap, reply }) => gap && !reply).map(({ from }) => from));
 
   function sqlFor(source: SelectedSource): string {
@@ -131,7 +131,7 @@ function toQuery(
     (source) => !silent.has(source) && (positions?.has(source) ?? true),
   );
   // The values of `lines` are checked at the asker, because few of them have a mask.
-  return { sources, sqlFor, ...(found && { compared, ordered }) };
+  return { sources, sqlFor, ...(namedTable && { compared, ordered }) };
 }
 
 /** Empty if the statement reads `lines` or `requests`, whose owners only the parts show. */

@@ -54,15 +54,25 @@ export const clearFormats = [
   String.raw`${monthName}[a-z]* +(?<day>\d\d?),? (?<year>\d{4}),? ${time}`,
 ].map((source) => new RegExp(source));
 
-/** Of the formats that fit equally many lines, the first is used. */
+/** A date such as `03/04/2026`, read with the month first. The day could be first too. */
+export const monthFirstFormat = new RegExp(
+  String.raw`(?<!\d)(?<month>\d\d?)/(?<day>\d\d?)/(?<year>\d{4}),? ${time}`,
+);
+
+/** Dates such as `03/04/05`, in which any of the numbers could be the year. */
+export const shortDateFormats = [
+  String.raw`^\[?(?<year>\d\d)/(?<month>\d\d)/(?<day>\d\d)[- ]${time}`,
+  String.raw`^\[?(?<day>\d\d?)[/.](?<month>\d\d?)[/.](?<year>\d\d),? ${time}`,
+  String.raw`^\[?(?<month>\d\d?)/(?<day>\d\d?)/(?<year>\d\d),? ${time}`,
+].map((source) => new RegExp(source));
+
+/** If several formats fit equally many lines, the first of them is used. */
 export const formats = [
   ...clearFormats,
   String.raw`(?<day>\d\d?)\.(?<month>\d\d?)\.(?<year>\d{4}),? ${time}`,
-  String.raw`(?<!\d)(?<month>\d\d?)/(?<day>\d\d?)/(?<year>\d{4}),? ${time}(?<isAmbiguous>)`,
+  monthFirstFormat,
   String.raw`(?<day>\d\d?)[-/](?<month>\d\d?)[-/](?<year>\d{4}),? ${time}`,
-  String.raw`^\[?(?<year>\d\d)/(?<month>\d\d)/(?<day>\d\d)[- ]${time}(?<isShort>)`,
-  String.raw`^\[?(?<day>\d\d?)[/.](?<month>\d\d?)[/.](?<year>\d\d),? ${time}(?<isShort>)`,
-  String.raw`^\[?(?<month>\d\d?)/(?<day>\d\d?)/(?<year>\d\d),? ${time}(?<isShort>)`,
+  ...shortDateFormats,
   String.raw`^[IWEF]?(?<year>\d\d|\d{4})(?<month>\d\d)(?<day>\d\d)[- ] ?${time}`,
   String.raw`^(?<year>\d\d)(?<month>\d\d)(?<day>\d\d) ${digits} `,
   String.raw`^\[?(?<year>\d{4})(?<month>\d\d)(?<day>\d\d)[T.]${digits}(?:[.,](?<fraction>\d+))?${zone}?`,
@@ -73,7 +83,7 @@ export const formats = [
   String.raw`^(?<year>\d{4})-(?<month>\d\d)-(?<day>\d\d)[_-]${time}`,
   // daemontools, runit and s6
   String.raw`^@40000000(?<tai>[\da-f]{16}) `,
-].map((source) => new RegExp(source));
+].map((format) => (typeof format === 'string' ? new RegExp(format) : format));
 
 const directives: Readonly<Record<string, string>> = {
   '%Y': String.raw`(?<year>\d{4})`,

@@ -1,7 +1,14 @@
 /** Reads the time of a log line. Each file has one format, which is chosen from a sample of its lines. */
 
 import { createMinuteReader } from './same-minute.ts';
-import { clearFormats, compileTimeFormat, formats, months } from './time-formats.ts';
+import {
+  clearFormats,
+  compileTimeFormat,
+  formats,
+  monthFirstFormat,
+  months,
+  shortDateFormats,
+} from './time-formats.ts';
 import { fromWallTime, readOffsetMs } from './time-zones.ts';
 
 const jsonTime =
@@ -51,7 +58,7 @@ export function chooseTimeFormat(
   if (timed.length === 0 || timed.length < timedShareMin * heads.length) return undefined;
 
   // Any number in `31/12/26` may be the year. The latest reading that is not in the future is the likeliest.
-  const isShort = (pattern: RegExp) => pattern.exec(timed[0]!)?.groups?.isShort !== undefined;
+  const isShort = (pattern: RegExp) => shortDateFormats.includes(pattern) && pattern.test(timed[0]!);
   const readings = ranked
     .filter(
       (reading) =>
@@ -84,7 +91,7 @@ export function chooseTimeFormat(
   return {
     read: (line) => readSameMinute?.(line) ?? readWhole(line),
     share: timed.length / heads.length,
-    assumption: describeAssumption(format.exec(timed[0]!)!.groups!, zone),
+    assumption: describeAssumption(format, format.exec(timed[0]!)!.groups!, zone),
   };
 }
 
@@ -132,13 +139,13 @@ function readTai(digits: string): number {
   );
 }
 
-function describeAssumption(parts: Parts, zone: string | undefined): string | undefined {
+function describeAssumption(format: RegExp, parts: Parts, zone: string | undefined): string | undefined {
   if ((parts.epoch ?? parts.tai) !== undefined) return undefined;
   const assumed = [
     parts.zone === undefined && `the time zone ${zone ?? Intl.DateTimeFormat().resolvedOptions().timeZone}`,
     parts.year === undefined && 'the year of its last change',
-    parts.isAmbiguous !== undefined && 'the month before the day',
-    parts.isShort !== undefined && `the ${Object.keys(parts)[0]} first`,
+    format === monthFirstFormat && 'the month before the day',
+    shortDateFormats.includes(format) && `the ${Object.keys(parts)[0]} first`,
   ].filter(Boolean);
   return assumed.length === 0 ? undefined : `its times were read with ${assumed.join(' and ')}`;
 }

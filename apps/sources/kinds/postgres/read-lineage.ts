@@ -56,8 +56,8 @@ export async function readLineage(
   relations: readonly Relation[],
 ): Promise<TableShape[]> {
   const rows = await select(lineage, [relations.map(({ quoted }) => quoted)]);
-  const all = rows.map(([json]): Described => JSON.parse(json!));
-  const byId = new Map(all.map((relation) => [relation.id, relation]));
+  const describedRelations = rows.map(([json]): Described => JSON.parse(json!));
+  const byId = new Map(describedRelations.map((relation) => [relation.id, relation]));
   const readable = new Map(relations.map(({ name, columns }) => [name, columns]));
 
   /** Without a number, all columns. */
@@ -102,7 +102,7 @@ export async function readLineage(
     return hash('sha256', sources.sort().join());
   }
 
-  return all.map((relation) => ({
+  return describedRelations.map((relation) => ({
     name: toSqlName(relation.name),
     columns: (readable.get(relation.name) ?? relation.columns).map(({ name }) => name),
     ...(relation.tree === null

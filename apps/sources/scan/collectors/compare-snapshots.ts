@@ -78,13 +78,21 @@ export function compareSnapshots(file: string, snapshots: readonly Snapshot[], w
   const unstable = new Set(
     past.flatMap((lines) => [...lines.keys()].filter((key) => !isStable(key)).map(labelOf)),
   );
-  const found = new Map<string, Found['records'][number]>();
+  const recordsByState = new Map<string, Found['records'][number]>();
 
   // Without a past, a failure that was there from the start would never be reported.
   for (const [state, { text, line }] of isInWindow(before[0]!.at, window) ? past[0]! : []) {
     if (!failureMark.test(state)) continue;
     const change = 'Failure in the window, with no earlier state to compare';
-    found.set(state, { file, at: before[0]!.at, isLog: true, line, text, change, score: scores.added });
+    recordsByState.set(state, {
+      file,
+      at: before[0]!.at,
+      isLog: true,
+      line,
+      text,
+      change,
+      score: scores.added,
+    });
   }
 
   for (const snapshot of inside.toReversed()) {
@@ -101,7 +109,7 @@ export function compareSnapshots(file: string, snapshots: readonly Snapshot[], w
       if (old !== undefined) {
         // One snapshot does not show whether a number is a setting or a counter.
         const mayDrift = before.length === 1 && isCounterEdit(old, { text, line });
-        found.set(state, {
+        recordsByState.set(state, {
           ...place,
           line,
           text: `${text}\nwas: ${old.text}`,
@@ -111,7 +119,7 @@ export function compareSnapshots(file: string, snapshots: readonly Snapshot[], w
         continue;
       }
       const usual = unstable.has(labelOf(state)) ? scores.unstable : scores.added;
-      found.set(state, {
+      recordsByState.set(state, {
         ...place,
         line,
         text,
@@ -120,17 +128,17 @@ export function compareSnapshots(file: string, snapshots: readonly Snapshot[], w
       });
     }
     for (const [state, { text }] of [...byFirstWord.values()].flat()) {
-      found.set(state, { ...place, text, change: 'Vanished line', score: scores.removed });
+      recordsByState.set(state, { ...place, text, change: 'Vanished line', score: scores.removed });
     }
   }
 
-  rescoreGauges(before, inside, found);
-  const values = listValueChanges(before, inside, [...found.values()]).map((change) => ({
+  rescoreGauges(before, inside, recordsByState);
+  const values = listValueChanges(before, inside, [...recordsByState.values()]).map((change) => ({
     ...change,
     file,
     isLog: true,
   }));
-  const records = [...found.values(), ...values].sort((a, b) => b.score! - a.score!);
+  const records = [...recordsByState.values(), ...values].sort((a, b) => b.score! - a.score!);
   const rest = records.splice(findingsMax);
   if (rest.length > 0) {
     gaps.push({

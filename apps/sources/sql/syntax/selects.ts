@@ -29,7 +29,7 @@ export const listOrderings = (select: Select) => select.modifiers.flatMap(({ ord
 
 /** Each SELECT, outer ones first, with its references to tables that are no common table expressions. */
 export function listSelects(root: Syntax): Map<Select, Syntax[]> {
-  const found = new Map<Select, Syntax[]>();
+  const referencesBySelect = new Map<Select, Syntax[]>();
 
   function visit(node: Syntax, outerNames: readonly string[], outer: Select | undefined): void {
     const hidden = [...outerNames];
@@ -39,9 +39,9 @@ export function listSelects(root: Syntax): Map<Select, Syntax[]> {
     }
 
     const select = isSelect(node) ? node : outer;
-    if (isSelect(node)) found.set(node, []);
+    if (isSelect(node)) referencesBySelect.set(node, []);
     if (node.type === 'BASE_TABLE' && !hidden.includes(lower(node.table_name!))) {
-      found.get(select!)!.push(node);
+      referencesBySelect.get(select!)!.push(node);
     }
     for (const child of listChildren(node)) {
       const isRecursion = node.cte_name !== undefined && child === node.right;
@@ -52,7 +52,7 @@ export function listSelects(root: Syntax): Map<Select, Syntax[]> {
   }
 
   visit(root, [], undefined);
-  return found;
+  return referencesBySelect;
 }
 
 export const isPlainJoin = (from: Syntax) =>

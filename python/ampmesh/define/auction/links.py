@@ -236,14 +236,17 @@ class MailLink:
         return BidAnswer(bids, "mail", capacity, declined=declined)
 
     def _name_alike(self, parts: Sequence[OpenPart]) -> dict[str | None, str]:
-        """Names each input that several parts have, for one round of calls. The bidder may give them one costly bid."""
+        """Gives a name to each input that several parts have in common, for one round of calls for bids.
+
+        If its first bid for a name was slow or costly to make, the bidder reuses it for the other parts.
+        """
         self._round_count += 1
         counts = Counter(part.input_key for part in parts)
         return {key: f"{self._auction.id} {self._round_count} {at}" for at, key in enumerate(counts) if counts[key] > 1}
 
     def _read_terms(self, bid: Message) -> Terms:
         quality = bid.get("terms", {}).get("offer", {}).get("quality", bid["confidence"])
-        # A bid that names nearly all of the time promises nothing.
+        # A time in a bid counts as a promise only if it is below 90 % of the time limit.
         is_promise = 0 < bid.get("timeMs", 0) < 0.9 * 1000 * self._auction.limit_seconds(may_think=self._may_think)
         return Terms(math.sqrt(quality * bid["confidence"]), bid["timeMs"] if is_promise else None)
 

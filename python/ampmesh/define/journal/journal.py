@@ -202,11 +202,11 @@ class Journal:
         if self.suspension.done() and (self.init.is_strict or not self._unexpected):
             return
 
-        own = self.order_in(None)
+        root_order = self.order_in(None)
         if self.init.is_strict:
-            return await own.await_replay()
+            return await root_order.await_replay()
         if not self.suspension.done():
-            await self._stop_if_missed(own)
+            await self._stop_if_missed(root_order)
         if missing := next((note for order in self._orders.values() for note in order.unreached.values()), None):
             self._may_continue_without(missing)
         await self.writer.flush()

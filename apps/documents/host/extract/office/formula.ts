@@ -11,7 +11,7 @@ export function writeFormula(element: Element | undefined): string {
   };
   const sign = (name: string, usual: string) =>
     childOf(element, `${element.name}Pr`, name)?.attributes['m:val'] ?? usual;
-  const all = (name: string) =>
+  const writeChildren = (name: string) =>
     elementsOf(element)
       .filter((element) => element.name === name)
       .map(writeFormula);
@@ -31,18 +31,18 @@ export function writeFormula(element: Element | undefined): string {
     case 'm:limUpp':
       return `${part('m:e')}${part('m:lim', element.name === 'm:limLow' ? '_' : '^')} `;
     case 'm:rad':
-      return `√${part('m:deg', '^')}(${all('m:e')})`;
+      return `√${part('m:deg', '^')}(${writeChildren('m:e')})`;
     case 'm:nary':
-      return `${sign('m:chr', '∫')}${scripts()} ${all('m:e')}`;
+      return `${sign('m:chr', '∫')}${scripts()} ${writeChildren('m:e')}`;
     case 'm:d':
-      return sign('m:begChr', '(') + all('m:e').join(sign('m:sepChr', '|')) + sign('m:endChr', ')');
+      return sign('m:begChr', '(') + writeChildren('m:e').join(sign('m:sepChr', '|')) + sign('m:endChr', ')');
     case 'm:func':
-      return `${all('m:fName')} ${all('m:e')}`;
+      return `${writeChildren('m:fName')} ${writeChildren('m:e')}`;
     case 'm:m':
-      return all('m:mr').join('; ');
+      return writeChildren('m:mr').join('; ');
     case 'm:mr':
     case 'm:eqArr':
-      return all('m:e').join(', ');
+      return writeChildren('m:e').join(', ');
     default:
       return elementsOf(element).map(writeFormula).join('');
   }

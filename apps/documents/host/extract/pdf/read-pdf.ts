@@ -147,25 +147,25 @@ async function readPage(pdf: Pdf, number: number, hasImages: boolean, fonts: Set
   const drawn = isPlain(quick.flat().map(({ text }) => text)) ? noDrawing : await readDrawing(page);
   const layers = drawn === noDrawing ? quick : await readLayers(page, content, drawn);
   const texts = layers.flat().map(({ text }) => text);
-  const all = texts.join('');
-  const share = hasImages || all.length < scannedCharsMax ? drawn.pictureShare : 0;
+  const pageText = texts.join('');
+  const share = hasImages || pageText.length < scannedCharsMax ? drawn.pictureShare : 0;
   page.cleanup();
   const decoded = layers.map((layer) =>
     layer.map((fragment) => ({ ...fragment, text: fragment.text.replaceAll(/\p{Cc}/gu, '\ufffd') })),
   );
   const text = { page: number, height: page.getViewport({ scale: 1 }).height, layers: decoded };
-  const scanShareMin = all === '' ? pictureShare.min : pictureShare.scanMin;
-  if (all.length < scannedCharsMax && share > scanShareMin) {
+  const scanShareMin = pageText === '' ? pictureShare.min : pictureShare.scanMin;
+  if (pageText.length < scannedCharsMax && share > scanShareMin) {
     return { text, kind: 'scan' };
   }
   if (isGarbled(texts, drawn.glyphs)) return { text, kind: 'text in a font without correct Unicode' };
-  if (all.length < stampCharsMax && drawn.operationCount > drawingOperationsMin) {
+  if (pageText.length < stampCharsMax && drawn.operationCount > drawingOperationsMin) {
     return { text, kind: 'drawings' };
   }
   return {
     text,
     kind:
-      share > pictureShare.min && (share < pictureShare.max || all.length < layerCharsMin)
+      share > pictureShare.min && (share < pictureShare.max || pageText.length < layerCharsMin)
         ? 'pictures'
         : 'text',
   };

@@ -27,17 +27,17 @@ const columnsMax = 64;
 
 /** Replaces the rows of each table by a grid. `previous` is a table that ended the page before. */
 export function findTables(rows: readonly Row[], previous: Grid | undefined): (Row | Grid)[] {
-  const found: (Row | Grid)[] = [];
+  const rowsAndGrids: (Row | Grid)[] = [];
   for (let at = 0; at < rows.length;) {
     const end = findEnd(rows, at);
     const run = rows.slice(at, end);
-    const isAtTop = found.length <= 2 && found.every((block) => 'cells' in block);
+    const isAtTop = rowsAndGrids.length <= 2 && rowsAndGrids.every((block) => 'cells' in block);
     const continued = previous !== undefined && isAtTop ? continueGrid(run, previous) : undefined;
     const isTable = run.filter(({ cells }) => cells.length > 1).length > 1;
     const columns = isTable && continued === undefined ? findColumns(run) : [];
     if (columns.length > 1 && columns.length <= columnsMax) {
       // A heading that spans several columns may be alone in its row.
-      for (let above = found.at(-1); run.length < end - at + 3; above = found.at(-1)) {
+      for (let above = rowsAndGrids.at(-1); run.length < end - at + 3; above = rowsAndGrids.at(-1)) {
         if (above === undefined || !('cells' in above) || run[0]!.top - above.bottom > 2.2 * above.size) {
           break;
         }
@@ -46,14 +46,14 @@ export function findTables(rows: readonly Row[], previous: Grid | undefined): (R
         const { left, right } = above.cells[0]!;
         if (Math.abs(left + right - columns[0]!.left - columns.at(-1)!.right) < 4 * above.size) break;
         run.unshift(above);
-        found.pop();
+        rowsAndGrids.pop();
       }
-      found.push(buildGrid(run, columns));
-    } else if (continued !== undefined) found.push(continued);
-    else for (const row of run) found.push(row);
+      rowsAndGrids.push(buildGrid(run, columns));
+    } else if (continued !== undefined) rowsAndGrids.push(continued);
+    else for (const row of run) rowsAndGrids.push(row);
     at = end;
   }
-  return found;
+  return rowsAndGrids;
 }
 
 /** The end of the table that begins at `start`, or `start + 1`. */
