@@ -127,7 +127,7 @@ export interface BatchCheckpoint {
   readonly startedAt?: number | undefined;
   /** Release 0.13.0 has no leases in its records, and stores here the most that has been spent. */
   readonly ceiling: Spent;
-  /** What such a runner may have spent beyond the bill. */
+  /** The amount that a runner of release 0.13.0 may have spent beyond the bill. */
   readonly forfeited?: Spending | undefined;
   /**
    * Spending that the ledgers of shared models show and the records do not: the calls of lost workers, and

@@ -29,7 +29,7 @@ interface Worker {
   released: string[];
   syncing?: Promise<void> | undefined;
   failureCount: number;
-  /** When the first of those requests failed. */
+  /** When the first of the failures in `failureCount` occurred. */
   failingSince?: number | undefined;
   /** Aborts once it counts as lost. That ends the adoptions, which all begin with the attempt. */
   readonly gone: AbortController;

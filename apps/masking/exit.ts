@@ -131,8 +131,9 @@ export function openExit(receivers: Receivers, init: ExitInit = {}) {
   function findCopies<File extends SizedFile>(files: readonly File[]): ReadonlyMap<File, Withholding> {
     const withholdings = new Map<File, Withholding>();
     function withhold(copies: readonly File[], verdict: Withholding): void {
-      for (const file of copies)
+      for (const file of copies) {
         if (!isNamed(nameInside(root, file.path) ?? '')) withholdings.set(file, verdict);
+      }
     }
 
     // Inside a private folder, a share has the originals, which their owner has opened.

@@ -90,8 +90,10 @@ export function addCareCommands(agent: Command): void {
     'pause <name>',
     'pause an agent as soon as its current LLM call or tool call has finished',
     'pause writer',
-  ).action((name) => setPaused(name, true));
-  add('resume <name>', 'resume a paused agent', 'resume writer').action((name) => setPaused(name, false));
+  ).action((name) => setPaused(name, { isPaused: true }));
+  add('resume <name>', 'resume a paused agent', 'resume writer').action((name) =>
+    setPaused(name, { isPaused: false }),
+  );
   add(
     'audit <name>',
     "verify and print an agent's audit log, which records its LLM calls and tool calls",
@@ -123,7 +125,7 @@ export function addCareCommands(agent: Command): void {
     .action(async (file, flags) => (await import('./move-agent.ts')).importAgent(file, flags));
 }
 
-async function setPaused(said: string, isPaused: boolean): Promise<void> {
+async function setPaused(said: string, { isPaused }: { isPaused: boolean }): Promise<void> {
   const { name, folder } = (await import('./find-agent.ts')).findKeptAgent(said);
   if (isPaused) writeFileSync(pauseFileOf(folder), '');
   else rmSync(pauseFileOf(folder), { force: true });

@@ -47,8 +47,9 @@ export async function showDeployments(flags: NodeChoice): Promise<void> {
   printDeployments(deploymentSurvey, usage);
   if (report !== undefined) for (const line of listUsageGaps(report)) print(`note   ${line}`);
   if (deploymentSurvey.deployments.length === 0 && ok) print('Nothing is deployed.');
-  if (deploymentSurvey.hosts.length === 0)
+  if (deploymentSurvey.hosts.length === 0) {
     return print('No host answers. "ampmesh deploy invite" admits some.');
+  }
   const rows = deploymentSurvey.hosts.map(({ machine, pass, labels, deployer }) => [
     machine,
     pass,

@@ -204,16 +204,16 @@ export function createLibp2pDirectory(
   /** Kademlia's join: connects to the nodes closest to this one, so that lookups of nearby keys lead here. */
   function join(): void {
     if (cancelJoin !== undefined || stopped.signal.aborted) return;
-    joinLater(joinDelayMs, true);
+    joinLater(joinDelayMs, { isFirst: true });
   }
 
   /**
    * A DHT client joins repeatedly, because other nodes reach it only through its closest servers, and those servers
    * change.
    */
-  function joinLater(delayMs: number, isFirst: boolean): void {
+  function joinLater(delayMs: number, { isFirst }: { isFirst: boolean }): void {
     cancelJoin = clock.setTimer(clock.nowMs() + delayMs, () => {
-      joinLater(rejoinMs, false);
+      joinLater(rejoinMs, { isFirst: false });
       if (!isFirst && transport.libp2p.services.dht.getMode() === 'server') return;
       const key = transport.libp2p.peerId.toMultihash().bytes;
       // If it fails, kad-dht's periodic lookup of the same key makes up for it.

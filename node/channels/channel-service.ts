@@ -182,7 +182,7 @@ export function createChannelService(components: ChannelServiceComponents): Chan
     }
   }
 
-  // Both directions.
+  // The following code applies to both directions.
 
   /** Validates a message from one end of the channel and forwards it to the other. */
   function pass(channel: Channel, envelope: ChannelEnvelope, text: string): void {

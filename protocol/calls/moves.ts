@@ -16,7 +16,7 @@ export const movesMax = 8;
 
 /** Followed by a skill's name: asks a replica whether it has a free place. */
 export const vacancySkill = 'amp:vacancy/';
-/** A skill's guarantee that it answers those. A brief search keeps only guarantees with this prefix. */
+/** A skill's guarantee that it answers calls of `vacancySkill`. A brief search keeps only guarantees with this prefix. */
 export const vacancyGuarantee = 'amp/bids-vacancy';
 /** Stands for a skill's name, for the tasks of an agent without skills. */
 export const tasksName = 'amp:tasks';

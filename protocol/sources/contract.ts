@@ -61,7 +61,7 @@ export const recordSchema = z.object({
   identifier: z.string().max(200).optional(),
   /** The number of records in its file or table that match as this one does. */
   count: z.int().min(0).optional(),
-  /** The first and the last time of those records. */
+  /** The first and the last time of the records that `count` counts. */
   firstAt: time.optional(),
   lastAt: time.optional(),
   /** For `match`, from 0 to 1. For `changes`, the logarithm of how surprising the change is. */

@@ -182,11 +182,12 @@ export function openCallerTasks(caller: IntegrationCaller, webhookHosts: readonl
       const files = [...(task.files ?? []), ...attachments].slice(-limits.attachmentsMax);
       const messageJson = Message.toJSON({ ...message, parts, taskId: id, contextId }) as object;
       if (isNew) book.rows.put({ ...task, history: [messageJson] });
-      else
+      else {
         book.change(id, {
           history: [...task.history, messageJson],
           ...(to === undefined && { job: makeId() }),
         });
+      }
       if (to !== undefined && (needsAward || attachments.length > 0)) {
         book.change(id, { needsAward: false, fencing, files });
       }

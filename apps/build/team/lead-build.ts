@@ -51,8 +51,9 @@ export async function leadBuild(lease: TaskLease, given: LeadInit): Promise<void
         buildReview.checks.some(({ failure }) => failure) ||
         buildReview.tasks.some(({ state }) => state === 'failed');
       const { plans } = build.state;
-      if (!isStuck || plans.length > build.terms.replans || plans.at(-1)!.tasks.length === 0)
+      if (!isStuck || plans.length > build.terms.replans || plans.at(-1)!.tasks.length === 0) {
         return buildReview;
+      }
       const why = buildReview.checks.find(({ failure }) => failure)?.failure ?? 'a task has failed';
       note(`The lead plans again, because ${why}.`);
       const hasLanded = ({ boardId }: Build['tasks'][number]) =>

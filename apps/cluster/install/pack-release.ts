@@ -76,8 +76,9 @@ export async function prepareRelease(scratch: string, unpacked?: string): Promis
     const launcher = `#!/bin/sh\nrelease=$(dirname "$(readlink -f "$0")")/..\nexec ${toCommand('"$release"')} "$@"\n`;
     writeFileSync(join(scratch, id, 'bin/ampmesh'), launcher, { mode: 0o755 });
 
-    for (const entry of ownEntries)
+    for (const entry of ownEntries) {
       link(join(entry === 'dist' ? built : releaseRoot, entry), 'ampmesh', entry);
+    }
     for (const [place, folder] of libraries) {
       for (const entry of readdirSync(folder)) {
         if (entry !== 'node_modules') link(join(folder, entry), 'ampmesh', place, entry);

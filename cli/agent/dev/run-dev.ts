@@ -145,7 +145,7 @@ interface GroupInit {
   readonly isShown: (activity: ActivityFacts) => boolean;
   readonly nodeReady: Promise<unknown>;
   readonly watch: ((files: readonly string[]) => void) | undefined;
-  readonly chooseEnvironment: (loaded: Loaded, isRunning: boolean) => Promise<string>;
+  readonly chooseEnvironment: (loaded: Loaded, state: { isRunning: boolean }) => Promise<string>;
   /** Called if the agents cannot run, and no edit is awaited. */
   readonly fail: () => void;
 }

@@ -131,8 +131,9 @@ export class OwnClaims {
     else if (endsClaims !== undefined) await this.#noteRepeat(same);
     this.#note(`${same ? 'has already claimed' : 'claims'} …${id.slice(-6)}`, { isDetail: !same });
 
-    for (const known of standingClaims)
+    for (const known of standingClaims) {
       if (known.id !== id) await this.#retract(known.id, retracts.includes(known.id));
+    }
     return id;
   }
 

@@ -1,6 +1,6 @@
 /**
  * Finds the way to a node that no neighbour knows. Every node connects to the DHT servers closest to its own id when it
- * joins, so those know its addresses, and can relay to it if it is hidden.
+ * joins, so these servers know the node's addresses, and can relay to it if it is hidden.
  */
 import type { PeerId } from '@libp2p/interface';
 import { findClosest } from '../closest-lookup.ts';
@@ -11,7 +11,10 @@ const relayCount = 3;
 /** Allows a new connection across the world, and leaves time for further steps within one dial. */
 const stepTimeoutMs = 4_000;
 
-/** Connects to those servers, and returns the circuit addresses through them. The peer store then has the node's own. */
+/**
+ * Connects to the DHT servers closest to `peer`, and returns the circuit addresses through them.
+ * The peer store then has the peer's own addresses.
+ */
 export async function findRelays(
   libp2p: MeshLibp2p,
   peer: PeerId,

@@ -84,7 +84,7 @@ export class ServerBoundary implements TransportGuard {
     return [...named, ...ring.slice(0, pinnedMembersMax)] as NodeId[];
   }
 
-  // Both directions.
+  // The following code applies to both directions.
 
   /**
    * A keeper that has become a server votes until the group has replaced it, because otherwise the group could lose

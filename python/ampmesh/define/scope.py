@@ -51,9 +51,8 @@ class Life:
     """A budget has refused an LLM call of a framework."""
     last_failure: BaseException | None = None
     """The error of its latest wait for an LLM or an agent, until it begins another."""
-    """It counts for the width of its chain."""
     span: "NoSpan | None" = None
-    """That of a handler which is no skill."""
+    """The span of a handler that is not a skill."""
     has_failed: bool = False
     is_over: bool = False
     rest: "Scope | None" = None

@@ -275,7 +275,8 @@ class Bidder:
         if not inputs:
             return None
 
-        # Equal inputs share a bid that was slow, or has asked an LLM or a person. Other bids are made again, because they may count a stock.
+        # Equal inputs share a bid that was slow, or has asked an LLM or a person.
+        # Other bids are made again, because they may count a stock.
         key = f"{cfp['from']} {skill.id} {str(facts.get('alike'))[:ALIKE_LENGTH_MAX]}"
         is_shared, terms = self._first_bids.get(key, (False, None))
         if is_shared:

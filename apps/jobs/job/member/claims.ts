@@ -82,9 +82,9 @@ export function followClaims({ agent, space, onProblem }: ClaimsComponents): Cla
     switch (effect.type) {
       case 'hold':
         for (const about of effect.about) heldBy.set(about, effect.claim);
-        return settle(effect.claim, effect.about, true);
+        return settle(effect.claim, effect.about, { isHeld: true });
       case 'yield':
-        return settle(effect.claim, effect.about, false);
+        return settle(effect.claim, effect.about, { isHeld: false });
       case 'send-consent':
         return send({ consent: { claim: effect.claim, about: effect.about } }, effect.to);
       case 'post-release': {
@@ -104,7 +104,7 @@ export function followClaims({ agent, space, onProblem }: ClaimsComponents): Cla
     isSent.catch(onProblem);
   }
 
-  function settle(claim: string, about: readonly string[], isHeld: boolean): void {
+  function settle(claim: string, about: readonly string[], { isHeld }: { isHeld: boolean }): void {
     const known = waiting.get(claim);
     if (known === undefined) return;
     for (const topic of about) {
@@ -174,9 +174,9 @@ export function followClaims({ agent, space, onProblem }: ClaimsComponents): Cla
   /** Ends a claim that got no majority in time. */
   function giveUp(id: string, { about }: Waiting, isAdvisory: boolean): void {
     const rest = [...about];
-    if (isAdvisory) return settle(id, rest, true);
+    if (isAdvisory) return settle(id, rest, { isHeld: true });
     step({ type: 'let-go', claim: id, about: rest, atMs: Date.now() });
-    settle(id, rest, false);
+    settle(id, rest, { isHeld: false });
   }
 
   function isHeld(about: string): boolean {

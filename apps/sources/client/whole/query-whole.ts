@@ -40,7 +40,7 @@ type Attempt = Computed | { readonly error: string };
 /** @throws AmpError AMP-1502 if the statement is wrong, or would count copies */
 export async function queryWhole(given: QueryRun, sql: string, isExplained: boolean): Promise<Computed> {
   const run: WholeRun = { ...given, sql, nowMs: Date.now(), tables: [], settled: [] };
-  const plan = await requestPlan(run, false);
+  const plan = await requestPlan(run, { isAsTyped: false });
 
   let computed: Computed = { results: [], parts: [], gaps: [] };
   if (plan !== undefined) computed = isExplained ? explainPlan(run, plan) : await execute(run, plan);
@@ -53,13 +53,13 @@ async function execute(run: WholeRun, plan: Plan): Promise<Computed> {
   if (!('error' in first)) return first;
 
   // An owner may fail on rows that the rest of the statement leaves out, or lack a function.
-  const second = plan.isAsTyped ? first : await runPlan(run, (await requestPlan(run, true))!);
+  const second = plan.isAsTyped ? first : await runPlan(run, (await requestPlan(run, { isAsTyped: true }))!);
   if ('error' in second) throw invalid(`${second.error}.`);
   return second.results.length > 0 ? second : { ...second, gaps: [failed(first.error), ...second.gaps] };
 }
 
 /** Returns `undefined` if no source that has answered has one of the tables. */
-async function requestPlan(run: WholeRun, isAsTyped: boolean): Promise<Plan | undefined> {
+async function requestPlan(run: WholeRun, { isAsTyped }: { isAsTyped: boolean }): Promise<Plan | undefined> {
   const { tables, settled } = run;
   while (tables.every(({ owners }) => owners.size > 0)) {
     const owners = tables.flatMap((table) => [...table.owners.keys()]);

@@ -136,7 +136,7 @@ class Journal:
             return asyncio.ensure_future(work)
 
     def is_outside(self, context: contextvars.Context, parents: set[Step | None]) -> bool:
-        """Whether `context` is that of the handler's own code, in one of these steps or in none."""
+        """Whether `context` belongs to the handler's own code, in one of these steps or in none."""
         scope = context.copy().run(peek_scope)
         return scope is not None and scope.journal is self and scope.step in parents
 
