@@ -21,7 +21,7 @@ export function listQueries(output: string): readonly string[] {
   const lines = output
     .split('\n')
     .filter((line) => !/^\s+(at .*(:\d+|\))( \{)?$|File ".*", line \d+)/.test(line))
-    // Removes the folders of absolute paths, so that `/home/ann/app.ts` becomes `app.ts`.
+    // Removes the folders of absolute paths, so that `/srv/shop/app.ts` becomes `app.ts`.
     .map((line) => line.replaceAll(/(?<![\w:/.])(?:file:\/\/)?\/(?:[\w.@-]+\/)+/g, '').trim());
   const text = [...new Set(lines)].join('\n').trim();
 
