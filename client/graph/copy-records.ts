@@ -110,8 +110,9 @@ export function createCopyRows(): CopyStore {
   const buckets = new Map<string, Map<string, string | Uint8Array>>();
   return {
     scan(bucket, fromKey, toKey, limit) {
+      const isInRange = (key: string) => key >= fromKey && (toKey === '' || key < toKey);
       return [...(buckets.get(bucket) ?? [])]
-        .filter(([key]) => key >= fromKey && (toKey === '' || key < toKey))
+        .filter(([key]) => isInRange(key))
         .sort(([a], [b]) => (a < b ? -1 : 1))
         .slice(0, limit)
         .map(([key, value]) => ({ key, value }));

@@ -32,14 +32,14 @@ export interface Sensed {
   readonly location: string;
   readonly kind: string;
   readonly amount: number;
-  /** One for each agent. Of several instances, it is the last that has deposited. */
+  /** One DID for each agent. An agent with several instances is represented by the instance that deposited last. */
   readonly authors: readonly Did[];
 }
 
 export const traceAmountMax = 1_000;
 export const halfLifeMinMs = 100;
 export const halfLifeMaxMs = 30 * 24 * 3_600_000;
-/** Maximum number of traces counted per author. Those with the lowest keys count, so all replicas agree. */
+/** Maximum number of traces counted per author. The traces with the lowest keys count, so all replicas agree. */
 export const tracesPerAuthorMax = 1_000;
 /** A trace weaker than this has expired. */
 export const vanishedBelow = 0.001;
@@ -107,12 +107,12 @@ export class TraceView {
   }
 
   private applyChange({ author, key, value, mark }: EntryChange): void {
-    const own = this.byAuthor.get(author) ?? new Map<string, Mark>();
-    this.byAuthor.set(author, own);
-    const old = own.get(key);
+    const authorMarks = this.byAuthor.get(author) ?? new Map<string, Mark>();
+    this.byAuthor.set(author, authorMarks);
+    const old = authorMarks.get(key);
     if (old !== undefined) {
       this.noteChange(old.body.location);
-      own.delete(key);
+      authorMarks.delete(key);
       this.byLocation.get(old.body.location)?.delete(`${author}/${key}`);
       if (this.byLocation.get(old.body.location)?.size === 0) {
         this.byLocation.delete(old.body.location);
@@ -124,7 +124,7 @@ export class TraceView {
     if (body === undefined || key !== traceKey(body.location, body.kind)) return;
     const made = { author, key, body };
     this.noteChange(body.location);
-    own.set(key, made);
+    authorMarks.set(key, made);
     if (body.amount < 0) this.inhibited.add(body.location);
     if (!this.byLocation.has(body.location)) {
       this.locations.splice(this.placeOf(body.location), 0, body.location);

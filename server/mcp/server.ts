@@ -57,7 +57,10 @@ const version = readProjectVersion();
 const checkedTools = ['ask', 'job', 'read_inbox', 'add_lesson'];
 /** The size limit of a file that is read as an MCP resource. */
 const resourceBytesMax = 4 * 2 ** 20;
-/** Claude Code shows its model only the names of tools until it loads them, so the instructions must say when to use them. */
+/**
+ * Claude Code shows its model only the names of tools until it loads them, so the instructions must say when to use
+ * the tools.
+ */
 const sourcesRule =
   "Your team's machines share sources there: documents, notes, code, git history, logs, databases and command output. " +
   'For an error, an incident or a fact that your folder does not explain, call search_documents, then follow each ' +
@@ -66,8 +69,8 @@ const sourcesRule =
 export function createAssistantServer(init: McpServerInit): McpServer {
   const { assistant, access, disk, openBoard, notices = [], label = assistant.label } = init;
   const { hasShortList } = assistant;
-  const own = { ...mcpTools, ...init.noteTools, ...(openBoard && createBoardTools(openBoard)) };
-  const tools = hasShortList ? { ...own, more: createMoreTool(own) } : own;
+  const fullTools = { ...mcpTools, ...init.noteTools, ...(openBoard && createBoardTools(openBoard)) };
+  const tools = hasShortList ? { ...fullTools, more: createMoreTool(fullTools) } : fullTools;
   const server = new McpServer(
     { name: 'ampmesh', version },
     {
@@ -91,7 +94,7 @@ export function createAssistantServer(init: McpServerInit): McpServer {
         .finally(assistant.noteCall());
       init.afterCall?.();
       const called = name === 'more' ? String(given.tool) : name;
-      const isUnchecked = !fieldsOf(fieldsOf(own)[called]).isReadOnly && !checkedTools.includes(called);
+      const isUnchecked = !fieldsOf(fieldsOf(fullTools)[called]).isReadOnly && !checkedTools.includes(called);
       const reminders = isUnchecked && label.read().length > 0 ? [privateReminder] : [];
       if ('content' in lines) {
         return {

@@ -127,14 +127,18 @@ async function showAfterWait(
   }
 }
 
-/** An unknown run, and one whose results are in a folder, must get their status before the first line. */
+/**
+ * Throws if the run is unknown, or if its results are in a folder that cannot be read. Call this before streaming
+ * results, because the HTTP status cannot change after the first line.
+ */
 export async function requireResults(
   runs: Runs,
-  said: string,
+  idOrName: string,
   init?: Parameters<Runs['results']>[1],
 ): Promise<RunShown> {
-  const run = await runs.show(said, ['batch']);
+  const run = await runs.show(idOrName, ['batch']);
   if (run.kind === 'batch' && run.batch.shards !== undefined) {
+    // Reading the first result reveals a problem with the folder.
     await runs.results(run.id, init)[Symbol.asyncIterator]().next();
   }
   return run;

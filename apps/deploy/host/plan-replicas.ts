@@ -36,7 +36,7 @@ export type ReplicaAction =
 
 /** Hosts without a replica that install the version in advance, so that they take over quickly. */
 const standbyCount = 2;
-/** Replicas that start at once on one host. Between them, it notices when it is full. */
+/** The most replicas that start at once on one host. Between starts, the host notices when it is full. */
 const startingMax = 2;
 
 export function viewHost({ host, machine, room, deployments }: HostReport, name: string): HostView {
@@ -134,11 +134,8 @@ export function placeReplicas(facts: RolloutFacts): ReadonlyMap<string, number> 
   const isSettled = sum('ready') === sum('count');
   // Hosts can briefly disagree about room, and two of them must not stop a replica for one surplus.
   const fullest = () => places.toSorted((a, b) => b.count - a.count || compareText(a.host, b.host))[0];
-  if (
-    isSettled &&
-    sum('count') === wanted &&
-    (fullest()?.count ?? 0) - (emptiest()?.count ?? Infinity) >= 2
-  ) {
+  const countSpread = (fullest()?.count ?? 0) - (emptiest()?.count ?? Infinity);
+  if (isSettled && sum('count') === wanted && countSpread >= 2) {
     emptiest()!.count += 1;
   } else if (isSettled || wanted === 0) {
     while (sum('count') > wanted) fullest()!.count -= 1;
@@ -160,13 +157,15 @@ export function shouldPrepare(self: string, facts: RolloutFacts): boolean {
   return standbys.findIndex(({ host }) => host === self) < standbyCount;
 }
 
-/** Returns this host's next steps. It is called again when they are done, and after each report. */
+/** Returns this host's next steps. Called again when the steps are done, and after each report. */
 export function planReplicas(self: string, facts: RolloutFacts): ReplicaAction[] {
   const { hosts, verdicts } = facts;
-  const own = hosts.find(({ host }) => host === self)!.replicas.filter(({ state }) => state !== 'stopping');
+  const ownReplicas = hosts
+    .find(({ host }) => host === self)!
+    .replicas.filter(({ state }) => state !== 'stopping');
   const { version } = findTarget(facts);
   const isProven = verdicts.passed.includes(version);
-  const verdict = isProven ? reviewProbation(own, facts) : judgeTarget(own, facts);
+  const verdict = isProven ? reviewProbation(ownReplicas, facts) : judgeTarget(ownReplicas, facts);
   if (verdict !== undefined) return [verdict];
 
   const serving = hosts.flatMap(({ replicas }) =>
@@ -178,12 +177,12 @@ export function planReplicas(self: string, facts: RolloutFacts): ReplicaAction[]
     : verdicts.passed.find((passedVersion) => serving.some((other) => other.version === passedVersion));
   const isUseless = (report: ReplicaReport) =>
     report.version !== version && (report.isSurge || (!isRunning(report) && report.version !== stable));
-  const useless = own.filter(isUseless);
+  const useless = ownReplicas.filter(isUseless);
   if (useless.length > 0) {
     return useless.map(({ id }) => ({ do: 'stop', id, why: 'its version is not wanted' }));
   }
 
-  const regular = own.filter(isRegular);
+  const regular = ownReplicas.filter(isRegular);
   const surplus = regular.length - placeReplicas(facts).get(self)!;
   const startingCount = regular.filter(({ state }) => state === 'installing' || state === 'starting').length;
   if (surplus < 0) {
@@ -198,7 +197,7 @@ export function planReplicas(self: string, facts: RolloutFacts): ReplicaAction[]
   }
 
   const old = worstFirst.find((replica) => replica.version !== version);
-  const surge = own.find(({ isSurge }) => isSurge);
+  const surge = ownReplicas.find(({ isSurge }) => isSurge);
   if (surge === undefined) {
     return findNextToUpgrade(facts, version, isProven) === self
       ? [{ do: 'start', version, isSurge: true, isOnTrial: !isProven }]

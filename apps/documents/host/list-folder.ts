@@ -25,7 +25,7 @@ export interface Listing {
   /** Every folder that was entered, to be watched. */
   readonly folders: readonly string[];
   readonly unread: readonly UnreadFile[];
-  /** What the machine protects, except what the share's own patterns match now. */
+  /** The paths that the machine protects, except paths that the share's own patterns match now. */
   readonly withheld: readonly Withheld[];
   /** The files and subfolders that a share leaves out by default, relative to the folder. */
   readonly excluded: readonly string[];
@@ -115,7 +115,7 @@ export function listFolder(given: string, filesMax = Number.POSITIVE_INFINITY, r
     rules: ignore({ allowRelativePaths: true }).add(patterns),
   });
   const defaults = toIgnoreFile(rules ? excludedByDefault : []);
-  const own = toIgnoreFile(exclude);
+  const shareExclusions = toIgnoreFile(exclude);
 
   const isOldLog = (name: string) =>
     name.endsWith('.journal~') ? include.includes('journal') : include.includes('logs') && hasLogName(name);
@@ -134,11 +134,11 @@ export function listFolder(given: string, filesMax = Number.POSITIVE_INFINITY, r
         exit?.isOwnExclusion(path, entry.isDirectory()) ||
         entry.name.startsWith('.') ||
         isEditorLeftover() ||
-        isIgnored(path, entry.isDirectory(), [...ignores, own])
+        isIgnored(path, entry.isDirectory(), [...ignores, shareExclusions])
       ) {
         continue;
       }
-      if (isIgnored(path, entry.isDirectory(), [{ ...defaults, folder }, ...ignores, own])) {
+      if (isIgnored(path, entry.isDirectory(), [{ ...defaults, folder }, ...ignores, shareExclusions])) {
         listing.excluded.push(relativeName(root, path));
       } else {
         attempt(path, () => add(path, ignores));
@@ -187,7 +187,7 @@ export function listFolder(given: string, filesMax = Number.POSITIVE_INFINITY, r
     const steps = relative(root, target);
     if (steps.split(sep)[0] !== '..' && !isAbsolute(steps)) return;
 
-    // Whoever can write to the folder can make links, so they lead only to logs.
+    // Anybody who can write to the folder can make links, so a link that leaves the folder is followed only to a log.
     const isLog =
       include.includes('links') && hasLogName(file) && hasLogName(target) && lstatSync(target).isFile();
     if (isLog && !listEnclosing(dirname(target)).some((folder) => exit?.check(folder, true))) {

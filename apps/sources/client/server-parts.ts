@@ -44,8 +44,8 @@ export async function leaveOutFailing<Value>(
   attempt: (sources: ReadonlySet<SelectedSource>) => Promise<Value>,
 ): Promise<{ readonly value: Value; readonly reasons: ReadonlyMap<SelectedSource, string> }> {
   const alike = [...Map.groupBy(layouts.keys(), (source) => layouts.get(source)).values()];
-  const all = alike.sort((a, b) => b.length - a.length).flat();
-  const kept = all.filter((source) => !isServer(source));
+  const sortedSources = alike.sort((a, b) => b.length - a.length).flat();
+  const kept = sortedSources.filter((source) => !isServer(source));
   const reasons = new Map<SelectedSource, string>();
   const errors: AmpError[] = [];
   let last: { value: Value } | undefined;
@@ -80,10 +80,12 @@ export async function leaveOutFailing<Value>(
   /** A wrong statement also fails without servers, or else with each of two. */
   async function findStart(servers: readonly SelectedSource[]): Promise<boolean> {
     if (kept.length > 0) return servers.length > 0 && add([]);
-    return servers.length > 1 && ((await add(servers.slice(0, 1))) || add(servers.slice(1, 2)));
+    if (servers.length < 2) return false;
+    const hasAddedFirst = await add(servers.slice(0, 1));
+    return hasAddedFirst || add(servers.slice(1, 2));
   }
 
-  const servers = all.filter(isServer);
+  const servers = sortedSources.filter(isServer);
   if (!(await add(servers))) {
     if (!(await findStart(servers))) throw errors[0];
     await bisect(servers.filter((source) => !kept.includes(source)));

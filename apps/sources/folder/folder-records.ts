@@ -122,11 +122,11 @@ export function openFolderRecords(
 
   /** Takes the files that the share may serve, and returns those that the index should read. */
   function divide(listing: Listing): readonly ListedFile[] {
-    const all = listing.files;
-    const found = classify(all);
+    const listedFiles = listing.files;
+    const found = classify(listedFiles);
     files = found.filter(({ needs }) => needs === undefined || include.includes(needs));
     // An export's earlier versions may have had other columns.
-    histories.update({ ...listing, files: all.filter(({ file }) => !laterExports.has(file)) });
+    histories.update({ ...listing, files: listedFiles.filter(({ file }) => !laterExports.has(file)) });
     // The index cannot read what lacks consent either, and would advise a converter.
     inPlace = new Set(found.filter(({ isIndexed }) => !isIndexed).map(({ path }) => path));
     listGaps = findUnread(listing, found, { ...init, include }).listGaps;
@@ -141,8 +141,8 @@ export function openFolderRecords(
     }
 
     const isOnlyQueried = ({ file }: ListedFile) => parquetName.test(file) && !init.converters?.parquet;
-    parquetCount = all.filter(isOnlyQueried).length;
-    return all.filter((file) => !isInPlace(file.path) && !isOnlyQueried(file));
+    parquetCount = listedFiles.filter(isOnlyQueried).length;
+    return listedFiles.filter((file) => !isInPlace(file.path) && !isOnlyQueried(file));
   }
 
   /** The history is read only for an operation that may use it. */
@@ -160,7 +160,7 @@ export function openFolderRecords(
 
   async function listRecords(request: SourceRequest, { path, skipsIndexed, deadlineAtMs }: ShareScope) {
     const identifiers = request.kind === 'lookup' ? (request.identifiers ?? []) : undefined;
-    // Without a window, the index finds the words of a file that it has.
+    // Without a time window, the index finds the words of a file that is indexed.
     const isByWords =
       request.kind === 'match' && request.text !== '' && (request.since ?? request.until) === undefined;
     const words = isByWords ? createWordMatcher(request.text ?? '').prefixes : undefined;
@@ -248,7 +248,7 @@ export function openFolderRecords(
     listNames: () => files.map(({ file }) => file),
     findInput: (file: string) => current.list(file).inputs.find((input) => input.file === file),
     listMasked: masked.listFiles,
-    /** What a search hit says about a log, as it does about a document. */
+    /** The title, version and passage count that a search hit gives for a log, as it does for a document. */
     describeLog(file: string) {
       const log = listLogs().find((classifiedFile) => classifiedFile.file === file);
       const info = log && lstatSync(log.path, { throwIfNoEntry: false });

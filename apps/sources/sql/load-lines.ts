@@ -23,10 +23,11 @@ export async function loadLines(context: QueryContext): Promise<boolean> {
   const { db, order, names } = context;
   const inputs = await withoutCopies(await chooseInputs(context), context);
   const selectUnrepeated = compareFacilities(inputs, context);
-  const usesColumn = (name: string) =>
-    names.usesColumn(name) ||
-    (name === 'text' && selectUnrepeated !== undefined) ||
-    (name === 'line' && inputs[0]?.kind === 'output');
+  const usesColumn = (name: string) => {
+    if (names.usesColumn(name)) return true;
+    if (name === 'text') return selectUnrepeated !== undefined;
+    return name === 'line' && inputs[0]?.kind === 'output';
+  };
   const segments = await cacheLines(inputs, { ...context, names: { ...names, usesColumn } });
   const hasRequests = segments.some(({ facts }) => facts.some(({ requestCount }) => requestCount > 0));
   if (names.tables.has('requests')) {
@@ -90,10 +91,10 @@ async function chooseInputs({ order, names, gaps }: QueryContext): Promise<Input
 function reportCoverage(segments: readonly Segment[], context: QueryContext): void {
   const { order, names, read, gaps } = context;
   const { since = -Infinity, until = Infinity } = order.request;
-  const all = segments
+  const allLineFacts = segments
     .flatMap(({ facts }) => facts)
     .filter((lineFacts) => names.tables.has('lines') || lineFacts.requestCount > 0);
-  const used = all.filter((lineFacts) => isWanted({ facts: [lineFacts] }, context));
+  const used = allLineFacts.filter((lineFacts) => isWanted({ facts: [lineFacts] }, context));
   const nameFiles = (facts: readonly LineFacts[]) =>
     listNames(
       facts.map(({ file }) => file),
@@ -110,7 +111,7 @@ function reportCoverage(segments: readonly Segment[], context: QueryContext): vo
 
   function report(
     severity: 'masked' | 'assumed',
-    among: typeof all,
+    among: typeof allLineFacts,
     count: (lineFacts: LineFacts) => number,
     what: string,
   ) {
@@ -123,11 +124,16 @@ function reportCoverage(segments: readonly Segment[], context: QueryContext): vo
     report('masked', used, (lineFacts) => lineFacts.maskedCount, 'with masked credentials');
   }
   if (hasBound(order.request)) {
-    report('assumed', all, (lineFacts) => lineFacts.untimedCount, 'without a time, left out of the window');
+    report(
+      'assumed',
+      allLineFacts,
+      (lineFacts) => lineFacts.untimedCount,
+      'without a time, left out of the window',
+    );
   }
 
   if (!hasBound(order.request) && !names.usesColumn('time')) return;
-  for (const [assumption, own] of Map.groupBy(all, (lineFacts) => lineFacts.assumption)) {
+  for (const [assumption, own] of Map.groupBy(allLineFacts, (lineFacts) => lineFacts.assumption)) {
     if (assumption !== undefined) {
       gaps.push({ severity: 'assumed', text: `${nameFiles(own)}: ${assumption}.` });
     }

@@ -84,11 +84,11 @@ export class ServerBoundary implements TransportGuard {
     return [...named, ...ring.slice(0, pinnedMembersMax)] as NodeId[];
   }
 
-  // Both directions.
+  // The following code applies to both directions.
 
   /**
-   * A keeper that has become a server votes until the group has replaced it, or the group could lose its quorum. It then
-   * still hears who the keepers are, which makes it delete its copy.
+   * A keeper that has become a server votes until the group has replaced it, because otherwise the group could lose
+   * its quorum. The server then still hears who the keepers are, which makes it delete its copy.
    */
   mayReplicate(from: NodeId, to: NodeId, bytes: Uint8Array): boolean {
     const { core, keeping } = this.#parts;

@@ -42,7 +42,7 @@ export function findDerived(
         ) {
           derived.add(fact);
         }
-        // With the source's own words before it, a number is a wrong copy and no result.
+        // A number that follows the same words as in the source is a wrong copy, and not a calculated result.
         const isCopy = stated.some(
           (candidate) =>
             candidate.before?.length === 2 &&
@@ -70,10 +70,8 @@ export function findDerived(
         const hasProse = () => /\p{L}{4}.* \p{L}{4}/u.test(claim);
         const looksCalculated = () =>
           amounts.length === 2 || hasOwnWords || claimed.length > 1 || !hasProse();
-        const mayHide =
-          isLateRound &&
-          findNamesakes(fact, stated).length === 0 &&
-          (isPrecise || (!isCopy && looksCalculated()));
+        const isLateWithoutNamesake = isLateRound && findNamesakes(fact, stated).length === 0;
+        const mayHide = isLateWithoutNamesake && (isPrecise || (!isCopy && looksCalculated()));
         // The operands may be copied from a table in thousands, without its scale.
         const scales = [...new Set(stated.flatMap((fact) => (fact.scales?.includes(1) ? fact.scales : [])))];
         const scaled = {
@@ -86,12 +84,12 @@ export function findDerived(
         const formulas = listWrittenFormulas(claim, claimed).filter((writtenFormula) =>
           writtenFormula.operands.every((part) => operands.includes(part)),
         );
-        const found =
+        const derivation =
           deriveFact(scaled, operands, true) ??
           formulas
             .map((writtenFormula) => matchFormula(fact, writtenFormula.values, writtenFormula.operands))
             .find(Boolean);
-        const result = found ?? (mayHide ? deriveHidden(fact, shown, amounts) : undefined);
+        const result = derivation ?? (mayHide ? deriveHidden(fact, shown, amounts) : undefined);
         if (result === undefined) continue;
         const name = fact.phrase ?? fact.text;
         const formula = oneLine(result.formula, 200);
@@ -106,7 +104,7 @@ export function findDerived(
           doubts.set(fact, `The formula beside ${name} gives ${Number(wrong.values[0]!.toPrecision(10))}.`);
         } else if (result.hasOtherUnit || ignoresHeader(fact, result, stated)) {
           doubts.set(fact, `The unit or scale of ${name} may be wrong. Its digits equal ${formula}.`);
-        } else if (!found) {
+        } else if (!derivation) {
           onRemark?.(
             `No source states ${name}. It equals ${formula}.${hasDirection(result) ? ' Its direction was not checked.' : ''}`,
           );

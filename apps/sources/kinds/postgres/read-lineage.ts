@@ -47,14 +47,17 @@ const lineage = `
 
 export const toSqlName = (name: string) => name.replace('.', '_');
 
-/** Also describes the relations that the given ones read. It takes no lock on them, unlike `pg_get_viewdef`. */
+/**
+ * Describes the given relations, and the relations that they read. Unlike `pg_get_viewdef`, the query takes no lock
+ * on them.
+ */
 export async function readLineage(
   { select }: Session,
   relations: readonly Relation[],
 ): Promise<TableShape[]> {
   const rows = await select(lineage, [relations.map(({ quoted }) => quoted)]);
-  const all = rows.map(([json]): Described => JSON.parse(json!));
-  const byId = new Map(all.map((relation) => [relation.id, relation]));
+  const describedRelations = rows.map(([json]): Described => JSON.parse(json!));
+  const byId = new Map(describedRelations.map((relation) => [relation.id, relation]));
   const readable = new Map(relations.map(({ name, columns }) => [name, columns]));
 
   /** Without a number, all columns. */
@@ -99,7 +102,7 @@ export async function readLineage(
     return hash('sha256', sources.sort().join());
   }
 
-  return all.map((relation) => ({
+  return describedRelations.map((relation) => ({
     name: toSqlName(relation.name),
     columns: (readable.get(relation.name) ?? relation.columns).map(({ name }) => name),
     ...(relation.tree === null

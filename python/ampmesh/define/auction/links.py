@@ -185,14 +185,15 @@ class CallLink:
 
 
 class MailLink:
-    """A bidder that is reached by mail holds no place. It refuses while it is busy, so a new bid stands for a free
-    place.
+    """A bidder that is reached by mail holds no place.
+
+    The bidder refuses while it is busy, so a new bid stands for a free place.
     """
 
     def __init__(self, auction: Auction, worker: Replica) -> None:
         self.worker = worker
         self._auction = auction
-        # An agent without a library cannot report that it is thinking, so it gets the deadline as it stands.
+        # An agent without a library cannot report that it is thinking, so it gets no extension of the deadline.
         self._may_think = worker.takes_only_tasks or THINKING_MARK in worker.record.get("guarantees", [])
         self._is_full = False
         self._bid_at = math.inf
@@ -235,14 +236,17 @@ class MailLink:
         return BidAnswer(bids, "mail", capacity, declined=declined)
 
     def _name_alike(self, parts: Sequence[OpenPart]) -> dict[str | None, str]:
-        """Names each input that several parts have, for one round of calls. The bidder may give them one costly bid."""
+        """Gives a name to each input that several parts have in common, for one round of calls for bids.
+
+        If its first bid for a name was slow or costly to make, the bidder reuses it for the other parts.
+        """
         self._round_count += 1
         counts = Counter(part.input_key for part in parts)
         return {key: f"{self._auction.id} {self._round_count} {at}" for at, key in enumerate(counts) if counts[key] > 1}
 
     def _read_terms(self, bid: Message) -> Terms:
         quality = bid.get("terms", {}).get("offer", {}).get("quality", bid["confidence"])
-        # A bid that names nearly all of the time promises nothing.
+        # A time in a bid counts as a promise only if it is below 90 % of the time limit.
         is_promise = 0 < bid.get("timeMs", 0) < 0.9 * 1000 * self._auction.limit_seconds(may_think=self._may_think)
         return Terms(math.sqrt(quality * bid["confidence"]), bid["timeMs"] if is_promise else None)
 

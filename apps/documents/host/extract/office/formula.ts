@@ -5,11 +5,13 @@ export function writeFormula(element: Element | undefined): string {
   if (element === undefined || element.name === 'w:del') return '';
   const part = (name: string, sign = '') => {
     const text = writeFormula(childOf(element, name));
-    return text === '' ? '' : sign + (/^([\p{L}\d.]+|\(.*\))$/u.test(text) ? text : `(${text})`);
+    if (text === '') return '';
+    const needsNoBrackets = /^([\p{L}\d.]+|\(.*\))$/u.test(text);
+    return needsNoBrackets ? sign + text : `${sign}(${text})`;
   };
   const sign = (name: string, usual: string) =>
     childOf(element, `${element.name}Pr`, name)?.attributes['m:val'] ?? usual;
-  const all = (name: string) =>
+  const writeChildren = (name: string) =>
     elementsOf(element)
       .filter((element) => element.name === name)
       .map(writeFormula);
@@ -29,18 +31,18 @@ export function writeFormula(element: Element | undefined): string {
     case 'm:limUpp':
       return `${part('m:e')}${part('m:lim', element.name === 'm:limLow' ? '_' : '^')} `;
     case 'm:rad':
-      return `√${part('m:deg', '^')}(${all('m:e')})`;
+      return `√${part('m:deg', '^')}(${writeChildren('m:e')})`;
     case 'm:nary':
-      return `${sign('m:chr', '∫')}${scripts()} ${all('m:e')}`;
+      return `${sign('m:chr', '∫')}${scripts()} ${writeChildren('m:e')}`;
     case 'm:d':
-      return sign('m:begChr', '(') + all('m:e').join(sign('m:sepChr', '|')) + sign('m:endChr', ')');
+      return sign('m:begChr', '(') + writeChildren('m:e').join(sign('m:sepChr', '|')) + sign('m:endChr', ')');
     case 'm:func':
-      return `${all('m:fName')} ${all('m:e')}`;
+      return `${writeChildren('m:fName')} ${writeChildren('m:e')}`;
     case 'm:m':
-      return all('m:mr').join('; ');
+      return writeChildren('m:mr').join('; ');
     case 'm:mr':
     case 'm:eqArr':
-      return all('m:e').join(', ');
+      return writeChildren('m:e').join(', ');
     default:
       return elementsOf(element).map(writeFormula).join('');
   }
