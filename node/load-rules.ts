@@ -12,8 +12,11 @@ import {
 } from './runtime/reputation/index.ts';
 
 /** @throws AmpError AMP-2405 if the module cannot be loaded, or exports no valid rule */
-export async function loadRules(path: NodeInit['rules']): Promise<LearningRules | undefined> {
-  if (typeof path !== 'string' || path === '') return path || undefined;
+export async function loadRules(rulesOrPath: NodeInit['rules']): Promise<LearningRules | undefined> {
+  if (typeof rulesOrPath === 'object') return rulesOrPath;
+  if (!rulesOrPath) return undefined;
+
+  const path = rulesOrPath;
   const exported = await import(pathToFileURL(resolve(path)).href).catch((cause: Error) => {
     throw new AmpError(
       'AMP-2405',

@@ -53,7 +53,7 @@ interface RetryLimits {
  * so that its error still reaches the requester. Other errors, and calls without a deadline, get a few tries.
  */
 export async function retryWhile<T>(
-  mayPass: (error: unknown) => boolean,
+  isTransient: (error: unknown) => boolean,
   { signal, deadlineAt = Infinity }: RetryLimits,
   attempt: () => Promise<T>,
   onFailure?: (error: unknown) => void,
@@ -63,7 +63,7 @@ export async function retryWhile<T>(
   let waitCount = 0;
 
   function planPause(error: unknown): number | undefined {
-    if (signal.aborted || !mayPass(error)) return undefined;
+    if (signal.aborted || !isTransient(error)) return undefined;
     if (deadlineAt === Infinity || !isWaitedOut(causeOf(error))) return tries.failed(error, Date.now());
 
     waitCount += 1;

@@ -66,7 +66,7 @@ export function describeToolCommand({
   const quote = (word: string) => (/^[\w/.~-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`);
   const { properties, required } = readFields(inputSchema);
   const fields = required.map((name) => `${JSON.stringify(name)}:${toPlaceholder(properties[name])}`);
-  return `ampmesh tools call ${quote(id)} ${quote(`{${fields.join(',')}}`)}`;
+  return `ampmesh call ${quote(id)} ${quote(`{${fields.join(',')}}`)}`;
 }
 
 /** A placeholder has the quotes or brackets of the field's type, so that the user replaces only the dots. */

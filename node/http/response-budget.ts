@@ -18,7 +18,7 @@ interface Backlog {
 
 /** There is room for the largest output, which AG-UI sends twice. */
 const defaults: ResponseLimits = { bytesMax: 160 * 2 ** 20, stallMs: 60_000 };
-/** A route that waits for its reader holds less. Such a reader may pause, as a pager does. */
+/** A backlog up to this size never counts as stalled, so the reader of a paced route may pause, as a pager does. */
 const smallBytesMax = 2 ** 20;
 /** Node keeps several objects for each write, which outweigh a short event. */
 const bytesPerWrite = 512;

@@ -2,7 +2,7 @@
 import type { Did, NodeId } from '../brand.ts';
 
 /**
- * Work that another agent may do can leave a `suspect` machine. An answer that only this machine has is still worth
+ * If a machine is `suspect`, its work may be moved to another agent. An answer that only this machine has is still worth
  * waiting for, at least until it is `lost`.
  */
 export type LivenessVerdict = 'alive' | 'suspect' | 'lost';

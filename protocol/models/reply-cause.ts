@@ -34,8 +34,8 @@ export function causeOfStatus(status: number, retryAfterMs: number | undefined):
   if ([401, 402, 403].includes(status)) return { fault: 'account' };
 
   // The input may have broken the server, so it gets only a few tries.
-  const mayPass = status >= 500 || status === 408 || status === 409;
-  return { fault: 'input', ...(mayPass && passing) };
+  const isTransient = status >= 500 || status === 408 || status === 409;
+  return { fault: 'input', ...(isTransient && passing) };
 }
 
 /** Whether a serving node has refused a call, because its grant does not cover it. A provider's 402 is about credit. */

@@ -180,7 +180,7 @@ async def test_a_named_agent_whose_skill_takes_typed_input_says_so(mesh: Mesh) -
     await mesh.start(counter)
     command = [*mesh._command, "ask", "--agent", "counter", "How many words are these?"]
     ended = await asyncio.to_thread(subprocess.run, command, cwd=mesh._folder, input="", capture_output=True, text=True)
-    assert "ampmesh tools call counter/count" in ended.stderr
+    assert "ampmesh call counter/count" in ended.stderr
 
 
 async def test_an_agent_keeps_own_attributes_whose_names_the_library_has_used_since(mesh: Mesh) -> None:

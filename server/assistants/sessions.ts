@@ -9,7 +9,7 @@ export interface Session {
   /** `paused` is before the first turn, and after the user has interrupted one. */
   state: 'paused' | 'busy' | 'idle';
   seenAtMs: number;
-  /** False while the mode is unknown. */
+  /** Whether a person approves the assistant's commands and edits. It is false until a hook has shown that. */
   asksPerson: boolean;
   /** A peer has started the current turn. */
   isWoken: boolean;

@@ -62,10 +62,14 @@ function foldGroup(peers: readonly SourceAnswer[]): SourceAnswer[] {
   }
 
   const seen = new Set<string>();
-  const isNew = (key: string) => seen.size < seen.add(key).size;
+  function isFirstSighting(key: string): boolean {
+    if (seen.has(key)) return false;
+    seen.add(key);
+    return true;
+  }
   return [...new Set([...kept.keys(), ...peers])].map((answer, position) => {
     const spreads = kept.get(answer);
-    const passages = answer.passages.filter(({ link, text }) => isNew(`${link} ${text}`));
+    const passages = answer.passages.filter(({ link, text }) => isFirstSighting(`${link} ${text}`));
     const isCopy = passages.length === 0 && answer.passages.length > 0;
     return {
       ...answer,

@@ -316,7 +316,7 @@ export function serveSkills(
       }
       if (!isNamed) return;
       const { id, thread = id, from: to } = asked;
-      const trouble = `its skill ${isNamedOnly ? 'must be named' : 'takes typed input'}, so use "ampmesh tools call ${self.name}/${nearest.skill.name}".`;
+      const trouble = `its skill ${isNamedOnly ? 'must be named' : 'takes typed input'}, so use "ampmesh call ${self.name}/${nearest.skill.name}".`;
       await sendOrReport(agent, {
         ...jobMessage(id, { judging: { forMs: 0, trouble } }),
         to,

@@ -95,8 +95,9 @@ function* listIndexed({ core, presence, capabilities }: Parts, viewer: Seeker): 
     if (!isSourceRecord(body) || !isInAudience(body, viewer)) continue;
 
     const agent = body.agent as Did;
-    const { node = body.node, name = agent.slice(-8) } =
-      presence.registry.locate(agent) ?? body.attachment ?? {};
+    const attachment = presence.registry.locate(agent) ?? body.attachment;
+    const node = attachment?.node ?? body.node;
+    const name = attachment?.name ?? agent.slice(-8);
     if (node === core.self && presence.local.get(agent) === undefined) continue;
 
     const { capability, tags = [], guarantees = [], audience } = body;

@@ -198,7 +198,7 @@ class Bidder:
         if skill.must_be_named or (asked.get("job") and not skill.takes_text):
             if is_named:
                 why = "must be named" if skill.must_be_named else "takes typed input"
-                trouble = f'its skill {why}, so use "ampmesh tools call {self._name}/{skill.id}".'
+                trouble = f'its skill {why}, so use "ampmesh call {self._name}/{skill.id}".'
                 head = {"to": asked["from"], "parent": asked["id"], "thread": thread, "task": asked["id"], "fencing": 0}
                 content = {"judging": {"forMs": 0, "trouble": trouble}}
                 await self._connection.send(type="progress", content=content, **head)

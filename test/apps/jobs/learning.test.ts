@@ -191,7 +191,7 @@ test('a named agent whose skill takes typed input says so', () =>
     const definition = defineAgent({ name: 'adder', skills: [add.handle(() => '1000')] });
     const [adder] = await startAgents([definition], { connect });
     await pass(1_000);
-    await expect(ask(question(1), { only: [adder!.agent.did] })).rejects.toThrow('tools call adder/add');
+    await expect(ask(question(1), { only: [adder!.agent.did] })).rejects.toThrow('ampmesh call adder/add');
   }));
 
 test('in an adaptive vote the next agent takes the place of one that fails', () =>

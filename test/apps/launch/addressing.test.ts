@@ -78,7 +78,7 @@ test.each([
     const query = 'Did we send a voucher to the customer Lee?';
 
     await expect(ask(user.agent, { query })).rejects.toMatchObject({ code: 'AMP-1406' });
-    await expect(ask(user.agent, { query, only: [did] })).rejects.toThrow('tools call mailer/voucher');
+    await expect(ask(user.agent, { query, only: [did] })).rejects.toThrow('ampmesh call mailer/voucher');
     await expect(user.call(query, 'Lee')).rejects.toMatchObject({ code: 'AMP-1406' });
     await expect(requestTask(user.agent, did, query)).rejects.toMatchObject({ code: 'AMP-1407' });
     expect(await user.broadcast(query)).toEqual([]);

@@ -187,7 +187,7 @@ test('code agents vote once, handle a topic once, and find each other once', asy
 test('a Python skill that must be named runs for no question', async () => {
   const query = 'Did we refund the payment to the bank account?';
   const { did } = (await listOnline('baker'))[0]!;
-  await expect(ask(user.agent, { query, only: [did] })).rejects.toThrow('tools call baker/refund');
+  await expect(ask(user.agent, { query, only: [did] })).rejects.toThrow('ampmesh call baker/refund');
   await expect(requestTask(user.agent, did, query)).rejects.toThrow('must be named');
 
   await user.call(skillOf('refund'), 'Lee');

@@ -94,7 +94,7 @@ test.for([true, false])('a part that a plan calls missing is searched for (tools
 
     expect(names()).toEqual(tools ? ['taxi_booking'] : []);
     expect(open).toEqual([
-      ...(tools ? [] : [expect.stringContaining('ampmesh tools call taxis/taxi_booking')]),
+      ...(tools ? [] : [expect.stringContaining('ampmesh call taxis/taxi_booking')]),
       'Missing: xylophone tuning (no agent in the mesh has this skill).',
     ]);
   }),
@@ -120,7 +120,7 @@ test('without an LLM, the answer names the skill that has not run, and its comma
     await mesh.start(atlas(), hotels(), taxis(), guide());
     const { end, open } = await ask(both);
     expect([end, names()]).toEqual(['incomplete', ['packing_list']]);
-    expect(open).toEqual([expect.stringContaining(`ampmesh tools call taxis/taxi_booking '{"id":"…"}'`)]);
+    expect(open).toEqual([expect.stringContaining(`ampmesh call taxis/taxi_booking '{"id":"…"}'`)]);
 
     await expect(
       ask('Look up the code of a city, and then book a taxi to the airport'),
@@ -285,7 +285,7 @@ test('the suggested command has quotes only where the field takes text', () => {
   });
   const tool = { id: 'hotels/book', inputSchema: z.toJSONSchema(input) };
   expect(describeToolCommand(tool)).toBe(
-    `ampmesh tools call hotels/book '{"city":"…","nights":…,"price":…,"pets":…,"guests":[…],"card":{…}}'`,
+    `ampmesh call hotels/book '{"city":"…","nights":…,"price":…,"pets":…,"guests":[…],"card":{…}}'`,
   );
 });
 

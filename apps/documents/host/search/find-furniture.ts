@@ -1,4 +1,4 @@
-/** Finds the passages of a document that are no search results: bareHeadings headings, page headers and footers, and fragments. */
+/** Finds the passages of a document that are no search results: bare headings, page headers and footers, and fragments. */
 import type { Excerpt } from '../../client/index.ts';
 
 const furnitureCharsMax = 160;

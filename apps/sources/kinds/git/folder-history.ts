@@ -49,7 +49,8 @@ interface Selection {
   readonly listed: ReadonlySet<string>;
   readonly rules: string;
   readonly shared: ReturnType<typeof selectShared>;
-  readonly isWaiting: boolean;
+  /** A part of the history is held back until the owner consents to the whole. */
+  readonly awaitsConsent: boolean;
   readonly judgedAtMs: number;
 }
 
@@ -118,7 +119,7 @@ export function openFolderHistory(init: FolderHistoryInit, prefix = '') {
     const paths = isWhole ? history.paths : new Map(history.paths.keys().map((file) => [file, undefined]));
     const leftOut = judgePaths(paths, judge, init.wantsDeleted);
     const commits = isWhole ? history.commits : selectFirstFormat(history.commits);
-    const isWaiting =
+    const awaitsConsent =
       commits.length < history.commits.length ||
       (!isWhole && leftOut.keys().some((file) => history.paths.get(file)));
 
@@ -127,7 +128,14 @@ export function openFolderHistory(init: FolderHistoryInit, prefix = '') {
       JSON.stringify([[...leftOut].sort(), head.boundaries, head.mailmap, isWhole]),
     );
     const shared = earlier?.rules === rules ? earlier.shared : selectShared(commits, leftOut);
-    selected = { commits: history.commits, listed, rules, shared, isWaiting, judgedAtMs: performance.now() };
+    selected = {
+      commits: history.commits,
+      listed,
+      rules,
+      shared,
+      awaitsConsent,
+      judgedAtMs: performance.now(),
+    };
     return selected;
   }
 
@@ -151,8 +159,8 @@ export function openFolderHistory(init: FolderHistoryInit, prefix = '') {
     }
 
     const { paths, moves } = history;
-    const { rules, shared, isWaiting } = select(history, head, listed);
-    const gaps = [...history.gaps, ...toWaitingGaps(isWaiting ? [laterHistory] : [])];
+    const { rules, shared, awaitsConsent } = select(history, head, listed);
+    const gaps = [...history.gaps, ...toWaitingGaps(awaitsConsent ? [laterHistory] : [])];
     const input = { ...empty, ...shared, head: head.hash, rules, moves, gaps };
     if (sql !== undefined) return { ...input, tags: await readTags(repository) };
     if (words !== undefined) {

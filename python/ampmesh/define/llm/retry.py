@@ -22,7 +22,7 @@ def find_seconds_left(scope: Scope | None) -> float:
 
 
 async def retry_while[Value](
-    may_pass: Callable[[Exception], bool], scope: Scope | None, attempt: Callable[[], Awaitable[Value]]
+    is_transient: Callable[[Exception], bool], scope: Scope | None, attempt: Callable[[], Awaitable[Value]]
 ) -> Value:
     """Repeats `attempt` while its error may pass.
 
@@ -37,7 +37,7 @@ async def retry_while[Value](
         try:
             return await attempt()
         except Exception as error:
-            if not may_pass(error):
+            if not is_transient(error):
                 raise
 
             if is_waited_out(cause_of(error)) and (left := find_seconds_left(scope)) < math.inf:

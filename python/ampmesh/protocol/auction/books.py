@@ -208,6 +208,7 @@ class TicketBook:
         offers = self._bids.offers[lot]
         untried = [self.to_bid(offer, at) for offer in offers.values() if not offer.pool.tickets]
 
+        # The last free bid is left for this coalition.
         for bid in rank_free(untried)[:-1]:
             if rival_count <= 0:
                 return
@@ -220,7 +221,7 @@ class TicketBook:
     def note_held(self, ticket: Ticket, terms: Terms, at: int) -> None:
         if ticket.id in self.open:
             ticket.state = "held"
-            ticket.offer.pool.free_count = ticket.offer.pool.free_count or 1
+            ticket.offer.pool.free_count = max(1, ticket.offer.pool.free_count)
             ticket.offer.terms = terms
             ticket.offer.made_at = at
 
