@@ -76,7 +76,7 @@ export function verifyVote(
     question: decision.question,
     rule: type === 'agreement' ? 'byzantine' : decision.rule.method,
     outcome: outcome.type === 'decided' ? outcome.option : 'undecided',
-    reason: reason,
+    reason,
     machineCount: vote.machineCount,
     machinesMin: vote.machinesMin,
     toleratedFaults: vote.toleratedFaults,

@@ -7,17 +7,13 @@ import {
   openUntypedCaller,
   outsiders,
   QueueLink,
-  readRunBill,
   reasonOf,
   type SkillContract,
   serveQueue,
-  sleep,
 } from '../../client/internal.ts';
 import type { QueuedTask, QueueWorker } from '../../client/queue/index.ts';
 import type { Did } from '../../protocol/brand.ts';
-import { findExcess, maxSpending } from '../../protocol/budget/spending.ts';
 import { qualify } from '../../protocol/identity/environment.ts';
-import { nothingSpent, type Spent } from '../../protocol/models/thinking.ts';
 import { batchStage, flowsQueue } from '../../protocol/queue/requests.ts';
 import type { BatchBudget } from './batch-budget.ts';
 import { advancePace, type BatchPace } from './batch-pace.ts';
@@ -40,6 +36,7 @@ import {
   openInputs,
   readWish,
 } from './stored-batch.ts';
+import { readUnrecorded } from './unrecorded-spending.ts';
 
 type Connect = (key: AgentKey, name?: string) => Promise<Agent>;
 
@@ -48,8 +45,6 @@ const batchesAtOnce = 64;
 /** Time for a replica to be replaced. */
 const findMs = 10_000;
 const progressMs = 1_000;
-/** The time for a cancellation to reach the node that serves the model. */
-const bookingMs = 1_000;
 const dayMs = 86_400_000;
 
 export function carryBatches(runner: Agent, connect: Connect): QueueWorker {
@@ -194,17 +189,14 @@ class BatchAttempt {
     if (isCancelled) this.#cancelled.abort(new Error('The batch was cancelled.'));
   }
 
-  /** The ledgers of shared models also know the calls of lost workers, and what cancelled calls have used. */
   async #completeBill(saved: BatchCheckpoint): Promise<void> {
     const task = this.#task;
-    await sleep(bookingMs, task.signal);
+    const { startedAt = 0 } = saved;
+    const run = { id: task.id, startedAt, bill: this.#tally.bill!, unrecorded: saved.unrecorded };
+    const unrecorded = await readUnrecorded(this.#runner, run, task.signal);
+    if (unrecorded === undefined) return;
 
-    // If the ledgers cannot be read, the bill keeps its note about whose spending it may lack.
-    const [booked] = await Promise.allSettled([readRunBill(this.#runner, task.id, saved.startedAt ?? 0)]);
-    if (booked.status === 'rejected' || booked.value === undefined) return;
-
-    const unrecorded = { ...nothingSpent, ...findExcess(booked.value, this.#tally.bill!) };
-    this.#saved = { ...saved, unrecorded: maxSpending(unrecorded, saved.unrecorded ?? {}) as Spent };
+    this.#saved = { ...saved, unrecorded };
     await task.checkpoint(this.#saved);
   }
 

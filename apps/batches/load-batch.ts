@@ -5,7 +5,7 @@ import type { QueueLink } from '../../client/internal.ts';
 import { TaskLedgers } from '../../client/internal.ts';
 import type { QueuedTask } from '../../client/queue/index.ts';
 import { addSpending, findExcess, maxSpending, type Spending } from '../../protocol/budget/spending.ts';
-import { addBills, shortenBill } from '../../protocol/models/bill.ts';
+import { shortenBill } from '../../protocol/models/bill.ts';
 import { nothingSpent } from '../../protocol/models/thinking.ts';
 import type { TaskPayload } from '../../protocol/queue/requests.ts';
 import { BatchBudget } from './batch-budget.ts';
@@ -21,6 +21,7 @@ import {
   readRecords,
   stepOf,
 } from './stored-batch.ts';
+import { addUnrecorded } from './unrecorded-spending.ts';
 
 export type BatchTask = QueuedTask<BatchOrder, BatchCheckpoint> & {
   record(step: string, payload: TaskPayload): Promise<void>;
@@ -102,9 +103,7 @@ export function describeSpending(
   { forfeited = {}, unrecorded }: BatchCheckpoint,
   limit: Spending,
 ): Pick<BatchProgress, 'bill' | 'forfeited'> {
-  const isAdded = unrecorded !== undefined && unrecorded.calls + unrecorded.tokens > 0;
-  const added = isAdded ? { ...unrecorded, byAgent: { '(interrupted calls)': unrecorded } } : undefined;
-  const bill = addBills(tally.bill, added);
+  const bill = addUnrecorded(tally.bill, unrecorded);
 
   const excess = Object.entries(findExcess(addSpending(tally.forfeited, forfeited), unrecorded ?? {}));
   const limited = excess.filter(([kind, amount]) => kind in limit && amount > 1e-9);

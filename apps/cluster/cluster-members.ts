@@ -1,7 +1,7 @@
 /** A cluster's hosts as members of the mesh. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { MeshMembers, ShownInvitation } from '../../node/internal.ts';
-import type { HostHealth } from './cluster-plan.ts';
+import { byHost, type HostHealth } from './cluster-plan.ts';
 
 /** Calls a route of the head's node, such as `GET /members`, with the operator's key. */
 export type Operator = <Answer>(route: string, body?: object) => Promise<Answer>;
@@ -59,5 +59,5 @@ export async function listFromMesh(operator: Operator, cluster: string): Promise
     .filter(({ state, isRetired }) => ['member', 'operator'].includes(state) && !isRetired)
     .filter(({ did, labels }) => labels?.includes(`cluster=${cluster}`) ?? invited.has(did))
     .map(({ did, name = did }) => ({ host: name, machine: name, did, parts: [], faults: [] }))
-    .sort((a, b) => a.host.localeCompare(b.host, 'en', { numeric: true }));
+    .sort(byHost);
 }

@@ -122,6 +122,9 @@ export const hostHealthSchema = z.object({
 });
 export type HostHealth = z.infer<typeof hostHealthSchema>;
 
+/** `node2` comes before `node10`. */
+export const byHost = (a: HostHealth, b: HostHealth) => a.host.localeCompare(b.host, 'en', { numeric: true });
+
 /** Marks the report among the output of a login shell. */
 export const healthField = 'ampmeshHealth';
 

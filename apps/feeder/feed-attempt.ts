@@ -2,17 +2,16 @@
 
 import { existsSync } from 'node:fs';
 import type { Agent } from '../../client/connection/index.ts';
-import { type QueueLink, readRunBill, sleep, TaskLedgers } from '../../client/internal.ts';
-import { findExcess, maxSpending } from '../../protocol/budget/spending.ts';
+import { type QueueLink, sleep, TaskLedgers } from '../../client/internal.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { addBills } from '../../protocol/models/bill.ts';
-import { nothingSpent, type Spent } from '../../protocol/models/thinking.ts';
 import { cutText } from '../../protocol/text/cut-text.ts';
 import { advancePace, type BatchPace } from '../batches/batch-pace.ts';
 import { passesByItself } from '../batches/read-batch.ts';
 import { isActive, type ShardLook, showTask } from '../batches/shards/show-shards.ts';
 import { type FeedProgress, type Leftover, listLeftovers } from '../batches/shards/stored-shards.ts';
 import { applyRound, type BatchWish, type InputRecord, readWish } from '../batches/stored-batch.ts';
+import { readUnrecorded } from '../batches/unrecorded-spending.ts';
 import { removeDrafts } from '../datasets/index.ts';
 import {
   describeFile,
@@ -31,8 +30,6 @@ import { type HeadTask, ShardStore } from './shard-store.ts';
 const lookMs = 500;
 /** The speed is the mean of so many seconds. */
 const samplesMax = 30;
-/** The time for a cancellation to reach the node that serves the model. */
-const bookingMs = 1_000;
 /** A problem is a part of each checkpoint. */
 const reasonCharsMax = 2_000;
 
@@ -247,20 +244,14 @@ export class FeedAttempt {
     return { end: isCancelled ? 'cancelled' : 'complete' };
   }
 
-  /** The ledgers of shared models also know the calls of lost workers, and what cancelled calls have used. */
   async #completeBill(looks: readonly ShardLook[]): Promise<void> {
-    const { id, addedAt, signal } = this.#task;
-    const { closed, unrecorded = {} } = this.#store.state;
+    const { id, addedAt: startedAt, signal } = this.#task;
+    const { closed, unrecorded } = this.#store.state;
     const bill = looks.map(({ progress }) => progress.bill).reduce(addBills, closed.bill);
     if (bill?.unknown === undefined) return;
 
-    await sleep(bookingMs, signal);
-    // If the ledgers cannot be read, the bill keeps its note about whose spending it may lack.
-    const [booked] = await Promise.allSettled([readRunBill(this.#agent, id, addedAt)]);
-    if (booked.status === 'rejected' || booked.value === undefined) return;
-
-    const excess = maxSpending({ ...nothingSpent, ...findExcess(booked.value, bill) }, unrecorded) as Spent;
-    if (excess.calls + excess.tokens > 0) await this.#store.save({ unrecorded: excess });
+    const excess = await readUnrecorded(this.#agent, { id, startedAt, bill, unrecorded }, signal);
+    if (excess !== undefined) await this.#store.save({ unrecorded: excess });
   }
 
   /** The shares and the progress stay fresh while a file is read or written. */

@@ -9,7 +9,7 @@ import type { NodeAccess } from '../../node/internal.ts';
 import type { ErrorName } from '../../protocol/errors.ts';
 
 export interface AgentKind {
-  /** Codes of errors from the node after which the agent is useless, so that the command fails. */
+  /** Errors from the node after which the agent is useless, so that the command fails. */
   readonly fatalErrors?: readonly ErrorName[];
   /** Agents are named `<name>-<number>`, unless `--name` overrides it. */
   readonly name: string;

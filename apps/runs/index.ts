@@ -13,5 +13,5 @@ export { type BatchInput, type BatchShown, withoutNulls } from '../batches/read-
 export { batchShape, type StartBatchInit } from '../batches/start-batch.ts';
 export { batchLimits, type InputState, inputStates } from '../batches/stored-batch.ts';
 export { describeUnknown, openRuns, type Runs, retryShape } from './open-runs.ts';
-export type { RunKind, RunShown, RunState, RunSummary } from './summarize-run.ts';
+export type { RunKind, RunShown, RunState, RunSummary, ShownBatch } from './summarize-run.ts';
 export { streamResultsCsv, tabulateResults, toResultLine, toResultsCsv } from './write-results.ts';

@@ -36,7 +36,7 @@ import { batchShape, idOfBatch, type StartBatchInit, startBatch } from '../batch
 import { readWish, writeRetry } from '../batches/stored-batch.ts';
 import { openFlows } from '../workflows/open-flows.ts';
 import { openRunFinder, type RunFinderInit } from './find-run.ts';
-import type { RunKind, RunShown, RunSummary } from './summarize-run.ts';
+import type { RunKind, RunShown, RunSummary, ShownBatch } from './summarize-run.ts';
 
 export interface RunsInit extends QueueInit, RunFinderInit {
   /** @internal Without it, the results that a run of shards has written to its folder are an error that names the folder. */
@@ -119,15 +119,17 @@ export function openRuns(agent: Agent, init: RunsInit = {}): Runs {
     return agent.queue(name, { ...init, owner: finder.ownerOf(run) });
   }
 
+  const findBatch = async (said: string) => (await finder.show(said, ['batch'])) as ShownBatch;
+
   async function* results(batch: string, terms?: ListInputsInit): AsyncGenerator<BatchInput> {
-    const { id, batch: shown } = (await finder.show(batch, ['batch'])) as RunShown & { kind: 'batch' };
+    const { id, batch: shown } = await findBatch(batch);
     if (shown.shards !== undefined) return yield* listShardInputs({ ...init, agent, link }, id, terms);
 
     yield* listInputs(agent, link, await agent.queue(flowsQueue, init).show(id), terms);
   }
 
   async function findEarlier(said: string): Promise<EarlierBatch> {
-    const { id, batch } = (await finder.show(said, ['batch'])) as RunShown & { kind: 'batch' };
+    const { id, batch } = await findBatch(said);
     return {
       id,
       skill: batch.skill,
@@ -171,7 +173,7 @@ export function openRuns(agent: Agent, init: RunsInit = {}): Runs {
     return run.kind === 'batch' ? run.batch.bill : readRunBill(agent, run.id, run.startedAt);
   }
 
-  async function retryBatch(run: RunShown & { kind: 'batch' }, terms: RetryRunInit): Promise<void> {
+  async function retryBatch(run: ShownBatch, terms: RetryRunInit): Promise<void> {
     const { id, state, batch } = run;
     const { budget, concurrency, force = false, onUnknown = warnOfUnknown } = terms;
     if (state === 'done') return;
@@ -234,7 +236,7 @@ export function openRuns(agent: Agent, init: RunsInit = {}): Runs {
     bill,
     results,
     async running(said) {
-      const { id, batch } = (await finder.show(said, ['batch'])) as RunShown & { kind: 'batch' };
+      const { id, batch } = await findBatch(said);
       const listTasks = batch.shards ? listRunningInShards : listRunning;
       const batchTask = await agent.queue(flowsQueue, init).show(id);
       return listTasks(link, batchTask);

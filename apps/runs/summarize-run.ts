@@ -52,6 +52,8 @@ export type RunShown = RunSummary &
     | { readonly kind: 'schedule'; readonly schedule: TaskSchedule }
   );
 
+export type ShownBatch = RunShown & { readonly kind: 'batch' };
+
 const largestMax = 3;
 
 const nameOfBatch = (id: string) => id.split(':')[0];

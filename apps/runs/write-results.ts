@@ -2,6 +2,7 @@
 import { AmpError } from '../../protocol/errors.ts';
 import { stringifyCsv } from '../../protocol/formatting/csv.ts';
 import type { BatchInput } from '../batches/read-batch.ts';
+import { outputText } from '../workflows/definition/placeholders.ts';
 
 /** Without this mark, Excel reads UTF-8 as a legacy encoding. */
 const byteOrderMark = '\uFEFF';
@@ -55,7 +56,7 @@ export function tabulateResults(inputs: readonly BatchInput[]) {
 /** No cell is read as a formula. */
 export function toResultsCsv(inputs: readonly BatchInput[]): string {
   const { columns, rows } = tabulateResults(inputs);
-  return byteOrderMark + stringifyCsv([columns, ...rows.map((row) => row.map(toText))]);
+  return byteOrderMark + stringifyCsv([columns, ...rows.map((row) => row.map(outputText))]);
 }
 
 /**
@@ -78,7 +79,7 @@ export async function* streamResultsCsv(listInputs: () => AsyncIterable<BatchInp
         `Input ${input.number} has ended meanwhile, and adds a column. Download again.`,
       );
     }
-    yield stringifyCsv([[...columns].map((name) => toText(row[name]))]);
+    yield stringifyCsv([[...columns].map((name) => outputText(row[name]))]);
   }
 }
 
@@ -88,9 +89,4 @@ function toCells(name: string, value: unknown): Record<string, unknown> {
     typeof value === 'object' && value !== null && !Array.isArray(value) ? Object.entries(value) : [];
   if (fields.length === 0) return { [name]: value };
   return Object.fromEntries(fields.map(([field, cell]) => [`${name}.${field}`, cell]));
-}
-
-function toText(value: unknown): string {
-  if (value === undefined || value === null) return '';
-  return typeof value === 'string' ? value : JSON.stringify(value);
 }

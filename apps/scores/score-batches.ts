@@ -6,7 +6,7 @@ import { addBills } from '../../protocol/models/bill.ts';
 import { readFinalAnswer } from '../../protocol/selection/index.ts';
 import { toCanonicalJson } from '../../protocol/signing/canonical.ts';
 import { convertCell, isRecord } from '../datasets/index.ts';
-import type { BatchInput, RunShown, Runs } from '../runs/index.ts';
+import type { BatchInput, Runs, ShownBatch } from '../runs/index.ts';
 import { outputText } from '../workflows/index.ts';
 import { compareScores } from './compare-scores.ts';
 import { findBaseline, findLabels, isRight } from './score-reply.ts';
@@ -116,7 +116,7 @@ export async function readSamples(runs: Runs, batch: string, init: ScoreBatchesI
 }
 
 async function readEnded(runs: Runs, batch: string) {
-  const run = (await runs.show(batch, ['batch'])) as RunShown & { kind: 'batch' };
+  const run = (await runs.show(batch, ['batch'])) as ShownBatch;
   const { waiting, running } = run.batch.counts;
   if (waiting + running > 0) refuse(`${run.id} has inputs that have not ended: ${run.note}.`);
   return { ...run, results: await Array.fromAsync(runs.results(run.id)) };

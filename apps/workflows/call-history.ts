@@ -39,8 +39,8 @@ const partsForm = z.object({
   result: z.object({ workers: z.record(z.string(), z.string()), results: z.record(z.string(), z.unknown()) }),
 });
 
-/** The queue does not have the call, is closed to the viewer, or has a leader without histories. */
-const isAbsent = (error: unknown) => isErrorNamed(error, 'no-such-task', 'no-right', 'schema', 'unknown-key');
+/** The queue does not have the call, is closed to the viewer, or takes no such text as an id. */
+const isAbsent = (error: unknown) => isErrorNamed(error, 'no-such-task', 'no-right', 'schema');
 
 export const describeCall = ({ skill, task }: CallShown) => `${skill} for ${task.key}`;
 

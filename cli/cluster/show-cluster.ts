@@ -2,6 +2,7 @@
 
 import { checkConnected, listFromMesh } from '../../apps/cluster/cluster-members.ts';
 import {
+  byHost,
   type ClusterPlan,
   clusterFolder,
   type HostHealth,
@@ -75,9 +76,7 @@ async function showJob(folder: JobFolder, plan: ClusterPlan, flags: ClusterFlags
   const starting = (await slurm.listHosts(nodes))
     .filter((name) => !reported.some(({ host }) => host === name))
     .map((host) => ({ host, parts: [], faults: [], isConnected: false, isStarting: true }));
-  const hosts = [...reported, ...starting].sort((a, b) =>
-    a.host.localeCompare(b.host, 'en', { numeric: true }),
-  );
+  const hosts = [...reported, ...starting].sort(byHost);
   printHosts(hosts, flags, facts);
   if (flags.json !== true) print(`The job's output is in ${folder.logFile}.`);
 }

@@ -36,8 +36,7 @@ export function addDecideCommand(program: Command): void {
 
 type Listed = Partial<DecisionOutcome> &
   Pick<DecisionOutcome, 'decision' | 'outcome'> & {
-    /** Absent in the stored outcomes of releases up to 0.8.0. */
-    readonly ballots?: readonly VoterChoice[];
+    readonly ballots: readonly VoterChoice[];
   };
 
 async function runCommand(id: string | undefined, flags: DecisionFlags): Promise<void> {
@@ -60,10 +59,6 @@ async function runCommand(id: string | undefined, flags: DecisionFlags): Promise
 }
 
 function printBallots({ ballots, outcome, reason }: Listed): void {
-  if (ballots === undefined) {
-    return note('This node is too old to list the ballots. The certificate has them.');
-  }
-
   const uncounted = outcome === 'open' ? 'not yet' : 'no';
   const rows = ballots.map(({ voter, name, choice, isCounted }) => [
     name ?? voter,

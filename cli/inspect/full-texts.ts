@@ -24,10 +24,7 @@ export async function readFullTexts(
   return texts;
 }
 
-/**
- * Fetches full messages from a node. It returns none if the node is unreachable or too old; the caller then shows
- * excerpts.
- */
+/** Fetches full messages from a node. It returns none if the node is unreachable; the caller then shows excerpts. */
 async function readMessages(node: NodeAccess, ids: string): Promise<readonly Envelope[]> {
   try {
     return await readView<Envelope[]>(node, `/messages?ids=${ids}`);

@@ -1,7 +1,7 @@
 /** Feeds a run of shards in this command, or leaves that to this machine's service. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { feedRun, hasRunFolder } from '../../apps/feeder/index.ts';
-import type { Runs } from '../../apps/runs/index.ts';
+import type { Runs, ShownBatch } from '../../apps/runs/index.ts';
 import type { QueueInit } from '../../client/queue/index.ts';
 import type { Agent } from '../../client.ts';
 import { accessOf, listLocalNodes } from '../../node/local/local-nodes.ts';
@@ -9,7 +9,6 @@ import { AmpError } from '../../protocol/errors.ts';
 import { askService } from '../../server/service/service-client.ts';
 import { findNodes, type NodeChoice } from '../connect/find-nodes.ts';
 import { note } from '../terminal/screen.ts';
-import type { ShownBatch } from './follow-batch.ts';
 
 interface Opened {
   readonly runs: Runs;

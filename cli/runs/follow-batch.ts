@@ -1,14 +1,18 @@
 /** Follows a batch in the terminal, writes its results, and says what is left to do. */
 
-import { type BatchInput, type RunShown, type Runs, withoutNulls } from '../../apps/runs/index.ts';
+import {
+  type BatchInput,
+  type RunShown,
+  type Runs,
+  type ShownBatch,
+  withoutNulls,
+} from '../../apps/runs/index.ts';
 import { printableLine } from '../../protocol/formatting/printable.ts';
 import { describeSpent } from '../../protocol/models/thinking.ts';
 import { showSpan } from '../jobs/as-person.ts';
 import { exitCodes } from '../terminal/exit.ts';
 import { command, flushOutput, json, note, print, progress } from '../terminal/screen.ts';
 import { describeErrors, describeFolder, describeForfeit } from './show-batch.ts';
-
-export type ShownBatch = RunShown & { readonly kind: 'batch' };
 
 const barWidth = 20;
 /** Without a terminal, the progress is a line in a log. */

@@ -7,6 +7,7 @@ import {
   type RunShown,
   type RunSummary,
   type Runs,
+  type ShownBatch,
 } from '../../apps/runs/index.ts';
 import { openFlows, outputText } from '../../apps/workflows/index.ts';
 import { encodeValue } from '../../client/calls/index.ts';
@@ -25,7 +26,7 @@ import { exitCodes } from '../terminal/exit.ts';
 import { block, command, json, note, print, progress, table } from '../terminal/screen.ts';
 import { deliverFlow, followFlow } from '../workflows/follow-flow.ts';
 import { printRun, printSteps, withRuns } from './explain-run.ts';
-import { concludeBatch, deliverResults, followBatch, loadDatasets, type ShownBatch } from './follow-batch.ts';
+import { concludeBatch, deliverResults, followBatch, loadDatasets } from './follow-batch.ts';
 import { printComparison, printInput } from './show-batch.ts';
 import type { ScoreFlags } from './show-scores.ts';
 
@@ -234,7 +235,7 @@ export function cancelRun(said: string, flags: RunFlags): Promise<void> {
 
 export function retryRun(said: string, flags: RunFlags): Promise<void> {
   const budget = flags.budget === undefined ? undefined : parseBudget(flags.budget);
-  const concurrency = flags.concurrency === undefined ? undefined : Number(flags.concurrency);
+  const concurrency = readWhole('--concurrency', flags.concurrency);
   return withRun(said, flags, startedKinds, async (run, opened) => {
     const id = await opened.runs.retry(run.id, {
       budget,

@@ -1,6 +1,6 @@
 /** Prints a batch, one of its inputs, and the differences between two batches. */
 
-import type { BatchComparison, BatchInput, BatchShown, RunShown } from '../../apps/runs/index.ts';
+import type { BatchComparison, BatchInput, BatchShown, ShownBatch } from '../../apps/runs/index.ts';
 import { batchLimitTexts } from '../../apps/runs/summarize-run.ts';
 import { outputText } from '../../apps/workflows/index.ts';
 import { printableLine } from '../../protocol/formatting/printable.ts';
@@ -10,8 +10,6 @@ import { describeAmounts } from '../ask/budget.ts';
 import { showSpan } from '../jobs/as-person.ts';
 import { showMoment } from '../jobs/show-task.ts';
 import { block, type Line, print, table } from '../terminal/screen.ts';
-
-type ShownBatch = RunShown & { readonly kind: 'batch' };
 
 const cellLengthMax = 100;
 const changesShown = 20;

@@ -55,10 +55,10 @@ export function createSessions() {
       const session = all.get(id) ?? createSession(input);
       all.delete(id);
       all.set(id, session);
-      trimOldest(all, sessionsMax);
+      evictOldest(all, sessionsMax);
 
       for (const kept of [session.told, session.ownPrompts, session.failures]) {
-        trimOldest(kept, rememberedMax);
+        evictOldest(kept, rememberedMax);
       }
       session.seenAtMs = Date.now();
       if (input.agent_id === undefined) current ??= session;
@@ -72,10 +72,6 @@ export function markTold({ told }: Session, ...keys: readonly string[]): boolean
   const countBefore = told.size;
   for (const key of keys) told.add(key);
   return told.size > countBefore;
-}
-
-export function trimOldest(kept: Set<string> | Map<string, unknown>, countMax: number): void {
-  evictOldest(kept, countMax);
 }
 
 function createSession({ session_id, transcript_path }: HookInput): Session {

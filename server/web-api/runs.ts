@@ -14,6 +14,7 @@ import {
   type RunShown,
   type RunSummary,
   type Runs,
+  type ShownBatch,
   streamResultsCsv,
   toResultLine,
 } from '../../apps/runs/index.ts';
@@ -75,7 +76,7 @@ export async function listRuns(
   async function addBudget(run: RunSummary): Promise<ListedRun> {
     const known = viewerRuns.ended.find(({ id, endedAt }) => id === run.id && endedAt === run.endedAt);
     if (known !== undefined) return known;
-    const { batch } = (await viewerRuns.runs.show(run.id, ['batch'])) as RunShown & { kind: 'batch' };
+    const { batch } = (await viewerRuns.runs.show(run.id, ['batch'])) as ShownBatch;
     return {
       ...run,
       budget: batch.budget,

@@ -48,8 +48,8 @@ const drawRuns = ({ now, id, query }: Place) =>
 const sections: Readonly<Record<string, Section>> = {
   now: { right: 'none', draw: ({ now }) => h(OverviewPage, { now }) },
   runs: { draw: drawRuns },
-  // Users have links to these two.
   compare: { under: 'runs', draw: ({ now, query }) => h(ComparePage, { now, query }) },
+  // Users have links to these two.
   flows: { under: 'runs', draw: drawRuns },
   calls: { under: 'runs', draw: drawRuns },
   jobs: { under: 'runs', draw: ({ now, id }) => (id ? h(JobPage, { now, id }) : h(JobsView, { now })) },

@@ -1,10 +1,10 @@
 /** Shows a run of shards as one batch. It reads the head and the open shards, so a look costs the same for any size. */
 import type { QueueLink } from '../../../client/internal.ts';
 import { isErrorNamed } from '../../../protocol/errors.ts';
-import { addBills } from '../../../protocol/models/bill.ts';
 import type { TaskShown } from '../../../protocol/queue/task-record.ts';
 import { type BatchShown, passesByItself, readPause } from '../read-batch.ts';
 import { type BatchProgress, openInputs, readWish } from '../stored-batch.ts';
+import { addUnrecorded } from '../unrecorded-spending.ts';
 import { addSums } from './shard-sums.ts';
 import { readShare } from './shard-window.ts';
 import {
@@ -102,7 +102,6 @@ function describeRun(head: Head, looks: readonly ShardLook[], sums: ShardSums): 
   const totalCount = isRead ? readCount : expectedCount;
   const leftCount =
     totalCount && Math.max(0, totalCount - readCount) + sums.counts.waiting + sums.counts.running;
-  const added = unrecorded && { ...unrecorded, byAgent: { '(interrupted calls)': unrecorded } };
 
   return {
     ...sums,
@@ -110,7 +109,7 @@ function describeRun(head: Head, looks: readonly ShardLook[], sums: ShardSums): 
     environment,
     timeoutMs,
     count: readCount,
-    bill: addBills(sums.bill, added),
+    bill: addUnrecorded(sums.bill, unrecorded),
     budget: wish.budget,
     concurrency: wish.concurrency ?? order.concurrency,
     grows: order.grows === true && wish.concurrency === undefined,

@@ -3,7 +3,13 @@ import { execFileSync } from 'node:child_process';
 import { existsSync, globSync, readFileSync, rmSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { writePrivateFile } from '../../../node/internal.ts';
-import { type HostHealth, type HostOrder, hostHealthSchema, hostOrderSchema } from '../cluster-plan.ts';
+import {
+  byHost,
+  type HostHealth,
+  type HostOrder,
+  hostHealthSchema,
+  hostOrderSchema,
+} from '../cluster-plan.ts';
 
 const readJson = (file: string) => JSON.parse(readFileSync(file, 'utf8'));
 
@@ -67,7 +73,7 @@ export class JobFolder {
     const cwd = join(this.path, 'health', String(run));
     return globSync('*.json', { cwd })
       .map((file) => hostHealthSchema.parse(readJson(join(cwd, file))))
-      .sort((a, b) => a.host.localeCompare(b.host, 'en', { numeric: true }));
+      .sort(byHost);
   }
 
   deleteReports(): void {

@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { awaitConnected, type Operator } from '../cluster-members.ts';
-import type { ClusterPlan, HostHealth, HostOrder } from '../cluster-plan.ts';
+import type { ClusterPlan, HostOrder } from '../cluster-plan.ts';
 import { installOnHosts } from '../install/install-hosts.ts';
 import { prepareRelease } from '../install/pack-release.ts';
 import { type Rollout, rollOut } from './roll-out.ts';
@@ -25,18 +25,9 @@ export async function startHosts(
     cluster: { ...cluster, labels: [...cluster.labels, ...(plan.labels?.[host] ?? [])] },
   });
 
-  function checkApplied(health: HostHealth): HostHealth {
-    const needsProfile = (plan.profile ?? plan.labels?.[health.host]) !== undefined;
-    if (!needsProfile || health.changes !== undefined || health.did === undefined) return health;
-    return {
-      ...health,
-      faults: [...health.faults, 'Its ampmesh is too old for profiles and labels. Add --install.'],
-    };
-  }
-
   async function start(hosts: readonly string[]): Promise<HostAnswer[]> {
     const answers = await askHosts({ ...plan, hosts }, 'up', orderOf);
-    const reports = answers.map(({ health }) => checkApplied(health));
+    const reports = answers.map(({ health }) => health);
     // The next batch must not begin unless this one is back in the mesh.
     const checked = await awaitConnected(operator, reports);
     return answers.map((answer, at) => ({ ...answer, health: checked[at]! }));

@@ -169,12 +169,10 @@ interface Running {
   readonly from: Did;
 }
 
-/** Equal asks in flight, the earliest first; a node that does not know them has none. */
+/** Equal asks in flight, the earliest first. If the node does not answer in time, there are none. */
 async function findEqual(agent: Agent, key: string, tried: ReadonlySet<string>): Promise<readonly Running[]> {
   const found = await agent.query('asks', key).catch((error: unknown) => {
-    if (isErrorNamed(error, 'schema', 'timed-out')) {
-      return { items: [] };
-    }
+    if (isErrorNamed(error, 'timed-out')) return { items: [] };
     throw error;
   });
   const running = (found.items as Running[]).filter((item) => !tried.has(item.id));

@@ -216,7 +216,7 @@ function readEntry({ architecture, pricing, meta, status, type, ...entry }: Entr
   else if (isChat) kind = 'chat';
 
   return {
-    kind: kind,
+    kind,
     window:
       entry.loaded_context_length ?? entry.max_model_len ?? entry.context_length ?? meta?.n_ctx ?? argued,
     tools:

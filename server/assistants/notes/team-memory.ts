@@ -4,8 +4,8 @@ import { join } from 'node:path';
 import { folderOfAgent } from '../../../apps/host/agent-home.ts';
 import { maskCredentials } from '../../../apps/masking/credentials.ts';
 import { readAgentKey } from '../../../client/connection/index.ts';
+import { evictOldest } from '../../../protocol/collections/bounded.ts';
 import { AmpError } from '../../../protocol/errors.ts';
-import { trimOldest } from '../sessions.ts';
 import { findWithholding } from '../workspace.ts';
 import { notesPart, openLocalNotes } from './note-folders.ts';
 import { type LessonsInit, openOwnLessons } from './own-lessons.ts';
@@ -42,7 +42,7 @@ export function openTeamMemory(init: LessonsInit) {
       });
 
       for (const note of result.notes) rememberedNotes.set(note.id, note);
-      trimOldest(rememberedNotes, rememberedMax);
+      evictOldest(rememberedNotes, rememberedMax);
       return result;
     },
 

@@ -23,7 +23,7 @@ export const askDeadlineMs = 3_600_000;
 
 export interface AskInit extends AskOptions {
   readonly query: string;
-  /** @internal Names the account that LLM agents and hired skills ask before each LLM call. */
+  /** @internal The terms of the request, such as the account that LLM agents and hired skills ask before each LLM call. */
   readonly terms?: RequestTerms | undefined;
   /** The job's id, a UUID of version 7. An ask that has one joins no equal ask. @default a new one */
   readonly id?: string | undefined;

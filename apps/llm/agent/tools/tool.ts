@@ -11,8 +11,8 @@ export interface AgentTool extends ToolDescription {
   /** True if the tool has side effects. A call that a restart interrupted is then not repeated. */
   readonly isWrite: boolean;
   /**
-   * The tool's arguments and effects stay inside the job, so private jobs and guests may use it. @default
-   * false
+   * The tool's arguments and effects stay inside the job, so private jobs and guests may use it.
+   * @default false
    */
   readonly isConfined?: boolean;
   /** If true, each call waits for a person's approval. */

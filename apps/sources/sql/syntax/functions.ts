@@ -65,7 +65,7 @@ export async function loadFunctions(db: DuckDBConnection, root: Syntax): Promise
 async function isPureOverload(db: DuckDBConnection, overload: Overload): Promise<boolean> {
   const { kind, stability, body, hasParameters } = overload;
   // With parameters, a function of this stability reads the time zone, which is UTC on every machine. Without
-  // parameters reads the clock.
+  // parameters, it reads the clock.
   const readsZone = stability === 'CONSISTENT_WITHIN_QUERY' && hasParameters;
   if (kind !== 'macro') return kind === 'scalar' && (stability === 'CONSISTENT' || readsZone);
 

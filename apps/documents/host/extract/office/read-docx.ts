@@ -133,7 +133,7 @@ export function readDocx(parts: Package, main: string, reading: Reading): Conten
     else if (align === 'subscript') script = 'sub';
 
     const format = {
-      script: script,
+      script,
       isStruck: isOn(property('w:strike')) || isOn(property('w:dstrike')),
       font: property('w:rFonts')?.attributes['w:ascii'],
     } as const;
