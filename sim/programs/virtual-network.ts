@@ -161,7 +161,7 @@ export function createVirtualNetwork(parts: VirtualNetworkComponents) {
       ok: status === 200,
       headers: { get: () => null },
       text: () => loop.settle(() => new TextDecoder().decode(bytes)),
-      arrayBuffer: () => loop.settle(() => new Uint8Array(bytes).buffer),
+      bytes: () => loop.settle(() => new Uint8Array(bytes)),
     };
   }
 
