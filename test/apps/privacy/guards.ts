@@ -13,7 +13,7 @@ export const guards: Record<string, readonly [string, string, string]> = {
   ],
   'follow-up': ['apps/jobs/job/requester/private-job.ts', '...inherited, ', ''],
   memory: ['apps/llm/agent/agent-loop.ts', 'callContext.isPrivate === true ||', ''],
-  tools: ['apps/llm/agent/confine.ts', 'isPrivate !== true &&', ''],
+  tools: ['apps/llm/agent/confine.ts', 'if (isPrivate === true) return false;', ''],
   journal: ['apps/llm/agent/confine.ts', 'context.isPrivate === true', 'false'],
   subtask: ['apps/llm/agent/model-work.ts', 'ignores: isSubtask,', ''],
   outsider: ['apps/llm/agent/team/team-tools.ts', 'callContext.isPrivate === true ||', ''],
