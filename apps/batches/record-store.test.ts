@@ -1,6 +1,7 @@
-/** The refusals that the simulated nodes of `test/apps/batches/nights.test.ts` cannot produce. */
+/** What becomes of a record that the store refuses. `test/apps/batches/nights.test.ts` has whole batches. */
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { AmpError } from '../../protocol/errors.ts';
+import { observe, pass } from '../../test/harness/fake-time.ts';
 import { RecordStore } from './record-store.ts';
 
 const done = { state: 'done', serial: 2, round: 0, tries: 1 } as const;
@@ -40,3 +41,23 @@ test.each([
     expect(records.pause).toBeUndefined();
   },
 );
+
+test('a cancellation ends the pause for a full store, and gives up the output that waits', async () => {
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  const full = new AmpError('AMP-1331', 'The disk is full.');
+  const link = { pack: async (output?: string) => (output ? Promise.reject(full) : {}) };
+  const task = { value: { hasEffects: true }, record: vi.fn(), signal };
+  const cancellation = new AbortController();
+  const records = new RecordStore(link as never, task as never, cancellation.signal);
+
+  const storing = observe(records.store(1, done, '"paid"'));
+  await pass(60_000);
+  expect(storing).toEqual({});
+  expect(records.pause?.cause).toBe('store');
+
+  cancellation.abort();
+  await pass(5_000);
+  expect(storing.value).toMatchObject({ state: 'unknown' });
+  expect(records.pause).toBeUndefined();
+});

@@ -204,6 +204,16 @@ test.each([
   expect(JSON.stringify(inputs)).not.toContain('007');
 });
 
+test.each([
+  ['number,state,traceId', '=1+1'],
+  ['number,state,city', "'=1+1"],
+  ['id,state,city', "'=1+1"],
+  ['id,name,city', "'=1+1"],
+])('only a file of results loses the apostrophe before a formula (%s)', async (columns, text) => {
+  const { inputs } = await read('a.csv', `${columns},text\n1,a,b,'=1+1\n`, false, { column: 'text' });
+  expect(inputs).toEqual([text]);
+});
+
 test('a last row that is labelled as the total is left out, and named', async () => {
   const { inputs, notes } = await read('a.csv', 'zip,unitPrice\nA,120\nB,340\nTotal,460\n', true);
   expect(inputs).toHaveLength(2);

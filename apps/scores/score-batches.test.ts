@@ -109,6 +109,16 @@ test('samples are one case, a failure is wrong, and a row without an answer is l
   expect(batches[2]).toMatchObject({ count: 2, accuracy: 0.75, failedCount: 1, difference: { mean: -0.25 } });
 });
 
+test('a reused result counts with the price that the earlier batch has paid', async () => {
+  const billOf = (cost: number) => ({ calls: 1, tokens: 100, cost, byAgent: {} });
+  const called = done('a', '1', '1', { bill: billOf(2) });
+  const reused = done('b', '2', '2', { reused: { from: 'first', bill: billOf(3) } });
+
+  expect((await score([[called, reused]])).batches).toMatchObject([
+    { reusedCount: 1, bill: { calls: 2, tokens: 200, cost: 5 } },
+  ]);
+});
+
 test('batches with other inputs are paired by a kept column', async () => {
   const batches = ['old', 'new'].map((prompt) =>
     [1, 2].map((id) => done({ prompt, id }, '', prompt, { kept: { id, gold: 'new' } })),

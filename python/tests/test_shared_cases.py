@@ -13,6 +13,7 @@ from fakes import make_connection, with_fake_clock
 
 from ampmesh import AmpError
 from ampmesh.calls.failover import call_replicas
+from ampmesh.calls.failure_cause import cause_of_reply
 from ampmesh.calls.outgoing import Attempt, Request, Worker
 from ampmesh.define.directory import Replica
 from ampmesh.define.journal.step_order import StepOrder
@@ -157,3 +158,9 @@ async def test_a_call_tries_its_replicas(row: Message) -> None:
     except AmpError as error:
         ending = {"code": error.code, "outcome": error.facts["outcome"]}
     assert (ending, tried) == (row.get("error", row["tried"][-1]), row["tried"])
+
+
+@for_each(read_cases("replies"))
+@with_fake_clock
+async def test_a_failed_reply_has_its_cause(row: Message) -> None:
+    assert cause_of_reply(row["status"], row.get("headers", {})) == row["cause"]

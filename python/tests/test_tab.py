@@ -1,8 +1,9 @@
-"""The account of one input of a batch asks its runner for a larger lease."""
+"""The account of one input of a batch asks its runner for a larger lease, and gives back what it does not need."""
 
 import asyncio
-from unittest.mock import Mock
+from unittest.mock import AsyncMock, Mock
 
+import pytest
 from fakes import with_fake_clock
 
 from ampmesh.protocol.wire import Message
@@ -22,3 +23,19 @@ async def test_the_last_tokens_do_not_end_the_calls() -> None:
         await asyncio.sleep(0)
         assert (tab.judge(demand), tab.ceiling["calls"]) == ("open", count)
         tab.account = Mock(uses={"calls": count, "tokens": 2_000, "cost": 0})
+
+
+@pytest.mark.parametrize(
+    ("is_tight", "step", "kept_tokens"),
+    [(True, "end", 0), (True, "failed", 0), (True, "alive", 4_000), (False, "end", 4_000), (False, "failed", 4_000)],
+)
+@with_fake_clock
+async def test_a_tight_lease_is_given_back_when_its_call_is_over(is_tight: bool, step: str, kept_tokens: int) -> None:
+    runner = AsyncMock(return_value="held")
+    tab = Tab(Mock(spawn=asyncio.ensure_future), {"ceiling": {"tokens": 4_000}, "isTight": is_tight}, runner, {})
+
+    tab.note({"step": step}, {"calls": 0, "tokens": 0, "cost": 0})
+    await asyncio.sleep(0)
+
+    assert tab.ceiling == {"tokens": kept_tokens}
+    assert runner.await_count == (0 if kept_tokens else 1)
