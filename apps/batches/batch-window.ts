@@ -20,7 +20,7 @@ export interface BatchWindowInit {
 const sizeMin = 16;
 const ticksOfLook = 2;
 /** The window changes slowly near its goal. Otherwise dialogues would begin in waves, and all grow long together. */
-const gains = { linear: 0.03, square: 0.06 };
+const gains = { linear: 0.05, square: 0.06 };
 /** With a smaller share of the running inputs at an LLM, they wait for something else. */
 const thinkingShareMin = 0.25;
 const factors = { most: 2, recovering: 1.03, shrinking: 0.9 };

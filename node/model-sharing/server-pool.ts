@@ -2,8 +2,11 @@
  * The servers that may get one caller's calls of one model. A call compares only a few of them.
  *
  * Calls that begin with the same long text go to the same servers, which then keep it in their prefix caches. All nodes
- * agree on those without a message. A call takes the first of them whose load is not far above the mean.
- * @see Thaler and Ravishankar 1998 (rendezvous hashing); Mirrokni et al. 2018, "Consistent hashing with bounded loads"
+ * agree on those without a message. A server's share of the openings grows with its slots, and falls with its load. So a
+ * full server always gives the same few openings away, and keeps the others cached. A server whose load is far above the
+ * mean gets none.
+ * @see Schindelhauer and Schomaker 2005, "Weighted distributed hash tables" (weighted rendezvous hashing)
+ * @see Mirrokni et al. 2018, "Consistent hashing with bounded loads"
  */
 import { hash } from 'node:crypto';
 import { BoundedCache } from '../../protocol/collections/bounded-cache.ts';
@@ -12,6 +15,19 @@ import type { InferenceRequest } from './inference-request.ts';
 import { type createServerStates, keyOf } from './server-states.ts';
 
 type ServerStates = ReturnType<typeof createServerStates>;
+
+interface Home {
+  readonly server: CatalogEntry;
+  /** From an opening. It is the same at every node. */
+  readonly distance: number;
+}
+
+interface Means {
+  readonly load: number;
+  /** Of the servers that have reported recently. */
+  readonly heard: { readonly load: number; readonly slots: number };
+  readonly atMs: number;
+}
 
 /** In a larger pool, a call compares its own servers with a few random ones. */
 export const smallPoolMax = 8;
@@ -22,15 +38,17 @@ const homesMax = 12;
 const openingsMax = 10_000;
 /** A home may have this many times the mean load, and so many calls more. */
 const loadBound = { factor: 1.5, calls: 2 };
+/** A server's weight halves when a further third of its slots fills. From `ampmesh bench pool`, on unequal GPUs. */
+const loadAversion = 2;
 const meanFreshMs = 250;
 
 export class ServerPool {
   readonly #servers: readonly CatalogEntry[];
   readonly #states: ServerStates;
   readonly #byKey: ReadonlyMap<string, CatalogEntry>;
-  readonly #homes = new BoundedCache<string, readonly CatalogEntry[]>(openingsMax);
+  readonly #homes = new BoundedCache<string, readonly Home[]>(openingsMax);
   #seeds: readonly number[] | undefined;
-  #mean = { load: 0, atMs: -Infinity };
+  #means: Means | undefined;
 
   constructor(servers: readonly CatalogEntry[], states: ServerStates) {
     this.#servers = servers;
@@ -56,46 +74,73 @@ export class ServerPool {
   }
 
   /** The key of the server that should have the request's opening cached. There is none if all of those are overloaded. */
-  findHome({ task, turns }: InferenceRequest): string | undefined {
-    const first = turns[0]?.text ?? '';
-    const opening = JSON.stringify(task) + (first.length > openingChars ? first.slice(0, openingChars) : '');
+  findHome(request: InferenceRequest): string | undefined {
+    const opening = readOpening(request);
     if (this.#servers.length < 2 || opening.length < openingChars) return undefined;
 
     const { loadOf, slotsOf, isResting, isAvoided } = this.#states;
-    const loadMax = loadBound.factor * this.#readMean();
+    const loadMax = loadBound.factor * this.#readMeans().load;
     const digest = hash('sha1', opening);
     const home = this.#homes
       .get(digest, () => this.#rank(toSeed(digest)))
-      .find((server) => {
+      .map(({ server, distance }) => ({ server, cost: distance / this.#weigh(server) }))
+      .sort((a, b) => a.cost - b.cost)
+      .find(({ server }) => {
         const hasRoom =
           loadOf(server) < Math.min(Math.max(1, loadMax), loadMax + loadBound.calls / slotsOf(server));
         return hasRoom && !isResting(server) && !isAvoided(server);
       });
-    return home && keyOf(home);
+    return home && keyOf(home.server);
   }
 
-  #rank(opening: number): readonly CatalogEntry[] {
+  #rank(opening: number): readonly Home[] {
     this.#seeds ??= this.#servers.map((server) => toSeed(hash('sha1', keyOf(server))));
     return this.#seeds
-      .map((seed, at) => ({ rank: mix(seed ^ opening), server: this.#servers[at]! }))
-      .sort((a, b) => b.rank - a.rank)
-      .slice(0, homesMax)
-      .map(({ server }) => server);
+      .map((seed, at) => ({ server: this.#servers[at]!, distance: toDistance(seed ^ opening) }))
+      .sort((a, b) => a.distance - b.distance)
+      .slice(0, homesMax);
   }
 
-  #readMean(): number {
-    if (Date.now() - this.#mean.atMs > meanFreshMs) {
-      const total = this.#servers.reduce((sum, server) => sum + this.#states.loadOf(server), 0);
-      this.#mean = { load: total / this.#servers.length, atMs: Date.now() };
-    }
-    return this.#mean.load;
+  /** A server without a recent report counts as an average one. If it seemed idle, each node would prefer other servers. */
+  #weigh(server: CatalogEntry): number {
+    const { stateOf, loadOf, slotsOf, isHeard } = this.#states;
+    const { heard } = this.#readMeans();
+    const slots = stateOf(server).heardAtMs === 0 ? heard.slots : slotsOf(server);
+    const load = isHeard(server) ? loadOf(server) : heard.load;
+    return slots * Math.exp(-loadAversion * load);
   }
+
+  #readMeans(): Means {
+    if (this.#means !== undefined && Date.now() - this.#means.atMs <= meanFreshMs) return this.#means;
+
+    const { loadOf, slotsOf, isHeard } = this.#states;
+    const heard = this.#servers.filter(isHeard);
+    this.#means = {
+      load: meanOf(this.#servers, loadOf),
+      heard: { load: meanOf(heard, loadOf), slots: meanOf(heard.length > 0 ? heard : this.#servers, slotsOf) },
+      atMs: Date.now(),
+    };
+    return this.#means;
+  }
+}
+
+/** The instructions, and the start of the first message if that is the longer text, such as a document. */
+function readOpening({ task, turns }: InferenceRequest): string {
+  const instructions = JSON.stringify(task);
+  const first = turns[0]?.text ?? '';
+  const isFirstLong = first.length > Math.max(openingChars, instructions.length);
+  return isFirstLong ? instructions + first.slice(0, openingChars) : instructions;
+}
+
+function meanOf(servers: readonly CatalogEntry[], read: (server: CatalogEntry) => number): number {
+  return servers.reduce((sum, server) => sum + read(server), 0) / Math.max(1, servers.length);
 }
 
 const toSeed = (digest: string) => Number.parseInt(digest.slice(0, 8), 16);
 
-/** Without it, the highest bits alone would rank the servers. */
-function mix(value: number): number {
-  const half = Math.imul(value ^ (value >>> 16), 0x45d9f3b);
-  return Math.imul(half ^ (half >>> 16), 0x45d9f3b);
+/** Exponentially distributed, so that a server's share of the openings is proportional to its weight. */
+function toDistance(seed: number): number {
+  const half = Math.imul(seed ^ (seed >>> 16), 0x45d9f3b);
+  const mixed = Math.imul(half ^ (half >>> 16), 0x45d9f3b);
+  return -Math.log(((mixed >>> 0) + 0.5) / 2 ** 32);
 }

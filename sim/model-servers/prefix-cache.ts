@@ -10,6 +10,8 @@ export const blockTokens = 64;
 const blockChars = blockTokens * charsPerToken;
 /** V8 stores integers of this size without allocating. */
 const keyMask = 2 ** 30 - 1;
+/** A test mesh replaces `Math.random`, which makes every look-up in `Math` slow. */
+const { imul } = Math;
 
 /** Returns the keys of the text's whole blocks, by FNV-1a. */
 export function hashBlocks(text: string): number[] {
@@ -18,7 +20,7 @@ export function hashBlocks(text: string): number[] {
 
   for (let end = blockChars; end <= text.length; end += blockChars) {
     for (let at = end - blockChars; at < end; at++) {
-      hash = Math.imul(hash ^ text.charCodeAt(at), 0x01000193);
+      hash = imul(hash ^ text.charCodeAt(at), 0x01000193);
     }
     keys.push((hash ^ (hash >>> 15)) & keyMask);
   }

@@ -70,6 +70,8 @@ export function quoteText({ label, text, sender }: QuotedText, tokenCountMax: nu
 
 /** Estimates tokens conservatively for any model: four ASCII characters or one other character per token. */
 export function countTokens(text: string): number {
+  if (!/[\u0080-\uffff]/.test(text)) return Math.ceil(text.length / 4);
+
   let quarters = 0;
   for (let at = 0; at < text.length; at += 1) quarters += text.charCodeAt(at) < 128 ? 1 : 4;
   return Math.ceil(quarters / 4);

@@ -1,0 +1,86 @@
+import { afterEach, beforeEach, expect, test, vi } from 'vitest';
+import type { CatalogEntry } from './catalog.ts';
+import { readRequest } from './inference-request.ts';
+import { ServerPool } from './server-pool.ts';
+import { createServerStates } from './server-states.ts';
+
+beforeEach(() => void vi.useFakeTimers());
+afterEach(() => void vi.useRealTimers());
+
+/** What a server has last reported. The node has never heard from one without it. */
+type Report = { readonly calls: number; readonly slots: number; readonly ageMs?: number } | undefined;
+
+function openPool(reports: readonly Report[]): ServerPool {
+  const states = createServerStates({ reasonOf: () => undefined, begin: () => () => undefined });
+  const servers = reports.map((report, at) => {
+    const server = { credential: { agent: String(at) }, model: { name: 'm' }, slots: 4 } as CatalogEntry;
+    if (report !== undefined) {
+      const { calls, slots, ageMs = 0 } = report;
+      Object.assign(states.stateOf(server), { otherCalls: calls, slots, heardAtMs: Date.now() - ageMs });
+    }
+    return server;
+  });
+  return new ServerPool(servers, states);
+}
+
+function toRequest(system: string, prompt: string) {
+  const messages = [
+    { role: 'system', content: system },
+    { role: 'user', content: prompt },
+  ];
+  const fields = { model: 'm', messages };
+  return readRequest('/chat/completions', Buffer.from(JSON.stringify(fields)), fields);
+}
+
+const toText = (start: unknown, chars: number) => String(start).padEnd(chars, '.');
+const range = (length: number) => Array.from({ length }, (_, at) => at);
+const requests = range(600).map((at) => toRequest(toText(at, 2_000), 'Why?'));
+const findHomes = (reports: readonly Report[]) => {
+  const pool = openPool(reports);
+  return requests.map((request) => pool.findHome(request));
+};
+const shareOfFirst = (reports: readonly Report[]) =>
+  findHomes(reports).filter((home) => home === '0').length / requests.length;
+
+test.each<[string, (at: number) => [string, string], number]>([
+  ['one long system prompt, and shorter tasks', (at) => [toText('Rules', 9_000), toText(at, 3_000)], 1],
+  ['one document, and different questions', (at) => ['Be brief.', toText('Text', 9_000) + at], 1],
+  ['one system prompt, and longer documents', (at) => [toText('Rules', 3_000), toText(at, 9_000)], 4],
+])('the longer text chooses the servers of calls with %s', (_, write, homeCount) => {
+  const pool = openPool(range(4).map(() => undefined));
+  const homes = range(50).map((at) => pool.findHome(toRequest(...write(at))));
+
+  expect(homes).not.toContain(undefined);
+  expect(new Set(homes).size).toBe(homeCount);
+});
+
+test('a server with half the slots gets half as many openings', () => {
+  const share = shareOfFirst([
+    { calls: 10, slots: 20 },
+    { calls: 20, slots: 40 },
+  ]);
+  expect(share).toBeCloseTo(1 / 3, 1);
+});
+
+test('a server that fills up gives some openings away, and takes no new ones', () => {
+  const other = { calls: 20, slots: 40 };
+  const before = findHomes([other, other]);
+  const after = findHomes([{ calls: 32, slots: 40 }, other]);
+  const moves = after.filter((home, at) => home !== before[at]);
+
+  expect(new Set(moves)).toEqual(new Set(['1']));
+  expect(moves.length / requests.length).toBeCloseTo(0.15, 1);
+});
+
+test.each<[string, Report]>([
+  ['no report', undefined],
+  ['an old report', { calls: 0, slots: 40, ageMs: 60_000 }],
+])('a server with %s counts as an average one, so that nodes agree', (_, report) => {
+  const busy = { calls: 30, slots: 40 };
+  expect(findHomes([report, busy, busy])).toEqual(findHomes([busy, busy, busy]));
+});
+
+test('a server far above the mean load gets no opening', () => {
+  const idle = { calls: 0, slots: 40 };
+  expect(shareOfFirst([{ calls: 20, slots: 40 }, idle, idle])).toBe(0);
+});
