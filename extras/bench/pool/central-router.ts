@@ -12,25 +12,43 @@ interface Policy {
   readonly openPerServer: number;
 }
 
-const openCounts = [16, 24, 32, 48, 64, 96, 128, 192, 256];
-const rampMs = 5_000;
-
-/** Returns the tokens for each GPU and second of a router that knows every cache, and of one that knows only the loads. */
-export function runBaselines(trial: Trial) {
-  const central = findBestRun(trial, 1, openCounts);
-  // With more dialogues, a run ends before their histories have grown, which would flatter it.
-  const comparable = openCounts.filter((count) => count <= central.openPerServer);
-  return { central: central.rates, leastLoaded: findBestRun(trial, 0, comparable).rates };
+interface Run extends Policy {
+  readonly rates: readonly number[];
 }
 
-/** Tries ever more dialogues at once, until that stops helping. */
-function findBestRun(trial: Trial, cacheWeight: number, counts: readonly number[]) {
-  let best = { rates: [0, 0], openPerServer: 0 };
+const openCounts = [16, 20, 24, 28, 32, 36, 40, 44, 48, 56, 64, 72, 80, 96, 112, 128, 144, 160, 176, 192, 224, 256];
+const rampMs = 5_000;
+/** A larger pool gets the concurrency that is best for this one. */
+const searchedServersMax = 16;
 
-  for (const openPerServer of counts) {
-    const rates = runCentrally(trial, { cacheWeight, openPerServer });
-    if (findSteadyRate(rates) <= findSteadyRate(best.rates)) break;
-    best = { rates, openPerServer };
+/** Returns the tokens for each GPU and second of a router that knows every cache, and of one that knows only the loads. */
+export function runBaselines(trial: Trial, likelyOpenCount: number) {
+  const searched = { ...trial, serverCount: Math.min(searchedServersMax, trial.serverCount) };
+  const central = findBestRun(searched, 1, openCounts, likelyOpenCount);
+  // With more dialogues, a run ends before their histories have grown, which would flatter it.
+  const comparable = openCounts.filter((count) => count <= central.openPerServer);
+  const leastLoaded = findBestRun(searched, 0, comparable.toReversed().filter((_, at) => at % 3 === 0));
+
+  const scale = (run: Run) => (searched.serverCount === trial.serverCount ? run.rates : runCentrally(trial, run));
+  return { central: scale(central), leastLoaded: scale(leastLoaded), openPerServer: central.openPerServer };
+}
+
+/** Tries the neighbours of `firstCount` in both directions, until that stops helping. */
+function findBestRun(trial: Trial, cacheWeight: number, counts: readonly number[], firstCount = counts[0]!): Run {
+  function run(openPerServer: number): Run {
+    const policy = { cacheWeight, openPerServer };
+    return { ...policy, rates: runCentrally(trial, policy) };
+  }
+  const firstAt = counts.indexOf(firstCount);
+  let best = run(firstCount);
+
+  for (const neighbours of [counts.slice(firstAt + 1), counts.slice(0, firstAt).reverse()]) {
+    for (const count of neighbours) {
+      const next = run(count);
+      if (findSteadyRate(next.rates) <= findSteadyRate(best.rates)) break;
+      best = next;
+    }
+    if (best.openPerServer !== firstCount) break;
   }
   return best;
 }
@@ -46,28 +64,33 @@ function runCentrally(trial: Trial, { cacheWeight, openPerServer }: Policy): num
   let written = 0;
 
   function choose(blockKeys: readonly number[]): Engine {
-    const loads = servers.map(({ engine: { load }, speed }) => (load.running + load.waiting + 1) / speed);
-    const meanLoad = loads.reduce((sum, load) => sum + load) / serverCount;
-    const costs = servers.map(
-      ({ engine }, at) =>
-        loads[at]! / meanLoad - (cacheWeight * engine.cache.countCached(blockKeys)) / blockKeys.length,
-    );
-    return servers[costs.indexOf(Math.min(...costs))]!.engine;
+    const loadOf = ({ engine: { load }, speed }: (typeof servers)[number]) => (load.running + load.waiting + 1) / speed;
+    const meanLoad = servers.reduce((sum, server) => sum + loadOf(server), 0) / serverCount;
+    let best = { engine: servers[0]!.engine, cost: Infinity };
+
+    for (const server of servers) {
+      const loadCost = loadOf(server) / meanLoad;
+      if (loadCost - cacheWeight >= best.cost) continue;
+
+      const cost = loadCost - (cacheWeight * server.engine.cache.countCached(blockKeys)) / blockKeys.length;
+      if (cost < best.cost) best = { engine: server.engine, cost };
+    }
+    return best.engine;
   }
 
   function converse(): void {
     const id = dialogueCount++;
     const { opening, turns } = planDialogue(trial, id);
     const sharedBlocks = Math.floor(job.opening / blockTokens);
+    const blockKeys: number[] = [];
 
     function takeTurn(earlierTokens: number): void {
       const turn = turns.shift()!;
       const inputTokens = earlierTokens + turn.asked;
       const tokens = inputTokens + turn.written;
-      const blockKeys = Array.from(
-        { length: tokens / blockTokens },
-        (_, at) => hashPair(Number(at < sharedBlocks), at < sharedBlocks ? opening : id, at) >>> 2,
-      );
+      for (let at = blockKeys.length; at < Math.floor(tokens / blockTokens); at++) {
+        blockKeys.push(hashPair(Number(at < sharedBlocks), at < sharedBlocks ? opening : id, at) >>> 2);
+      }
 
       function onEnd(): void {
         written += turn.written;

@@ -15,13 +15,18 @@ const sizes = {
   normal: { serverCount: 16, seconds: 240 },
   large: { serverCount: 250, seconds: 240 },
 };
+/** `open` is where the search for the central router's best concurrency begins. */
 const parts = {
-  agents: { job: jobs.agents, isUnequal: false },
-  documents: { job: jobs.documents, isUnequal: false },
-  dialogues: { job: jobs.dialogues, isUnequal: false },
-  reviews: { job: jobs.reviews, isUnequal: false },
-  unequal: { job: jobs.agents, isUnequal: true },
+  agents: { job: jobs.agents, isUnequal: false, open: 48 },
+  documents: { job: jobs.documents, isUnequal: false, open: 128 },
+  dialogues: { job: jobs.dialogues, isUnequal: false, open: 160 },
+  reviews: { job: jobs.reviews, isUnequal: false, open: 64 },
+  'unequal-agents': { job: jobs.agents, isUnequal: true, open: 36 },
+  'unequal-documents': { job: jobs.documents, isUnequal: true, open: 80 },
+  'unequal-dialogues': { job: jobs.dialogues, isUnequal: true, open: 112 },
 };
+/** The batch of `agents` is at its full size after 80 s. On 250 servers, each further minute takes ten to simulate. */
+const largeAgentsSeconds = 140;
 
 interface PoolInit {
   readonly size?: keyof typeof sizes | undefined;
@@ -46,15 +51,19 @@ export async function runPoolBench({
       throw new AmpError('AMP-1502', `The parts are ${Object.keys(parts).join(', ')}.`, { name });
     }
     progress?.(`Simulating ${name}`);
-    const trial: Trial = { ...parts[name as keyof typeof parts], ...sizes[size], seed };
-    const { central, leastLoaded } = runBaselines(trial);
-    const chats = timeChats(trial);
-    const mesh = await runOnMesh(trial, { inputCount: countInputs(trial, central), ...chats.hooks });
+    const { open, ...work } = parts[name as keyof typeof parts];
+    const trial: Trial = { ...work, ...sizes[size], seed };
+    const { central, leastLoaded, openPerServer } = runBaselines(trial, open);
+
+    const meshTrial = size === 'large' && name === 'agents' ? { ...trial, seconds: largeAgentsSeconds } : trial;
+    const chats = timeChats(meshTrial);
+    const mesh = await runOnMesh(meshTrial, { dialogueCount: countDialogues(meshTrial, central), ...chats.hooks });
 
     for (const [router, rates] of Object.entries({ mesh, central, leastLoaded })) {
       figures[`${name}.${router}`] = Math.round(findSteadyRate(rates));
-      lines.push({ name: lineNames[router]!, panel: name, isCurve: true, points: smooth(rates) });
+      if (name === names[0]) lines.push({ name: lineNames[router]!, isCurve: true, points: smooth(rates) });
     }
+    figures[`${name}.central.openPerServer`] = openPerServer;
     const against = (rates: readonly number[]) => round(findSteadyRate(mesh) / findSteadyRate(rates));
     const share = size === 'large' || trial.isUnequal ? 0.85 : 0.9;
     goals.push(atLeast(`${name}: against the central router`, against(central), share));
@@ -69,7 +78,7 @@ export async function runPoolBench({
   }
 
   if (plot !== undefined) {
-    const axes = { xName: 'Seconds', yName: 'Tokens a second for each simulated GPU' };
+    const axes = { xName: 'Seconds since the start of the batch', yName: 'Tokens a second for each simulated GPU' };
     await writeFile(plot, drawPlot({ title: 'A batch with no option fills its GPUs', ...axes, lines }));
   }
   return { bench: 'pool', machine: describeMachine(), figures, goals };
@@ -82,15 +91,16 @@ const lineNames: Readonly<Record<string, string>> = {
 };
 
 /** Enough that some still wait at the end. */
-function countInputs({ job, serverCount, seconds }: Trial, central: readonly number[]): number {
+function countDialogues({ job, serverCount, seconds }: Trial, central: readonly number[]): number {
   const endedCount = (seconds * findSteadyRate(central)) / (job.turns * job.written);
-  return Math.min(100_000, Math.round(serverCount * (1.2 * endedCount + 300)));
+  return Math.round(serverCount * (1.2 * endedCount + 300));
 }
 
 function smooth(rates: readonly number[]) {
   const step = 10;
-  return Array.from({ length: rates.length / step }, (_, at) => ({
+  const means = Array.from({ length: rates.length / step }, (_, at) => ({
     x: step * (at + 1),
     y: rates.slice(step * at, step * (at + 1)).reduce((sum, rate) => sum + rate) / step,
   }));
+  return [{ x: 0, y: 0 }, ...means];
 }

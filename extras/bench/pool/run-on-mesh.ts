@@ -1,4 +1,5 @@
 /** A batch of dialogues with no option, on the real runner and routers, in virtual time. */
+import { batchLimits } from '../../../apps/batches/stored-batch.ts';
 import type { RunShown } from '../../../apps/runs/index.ts';
 import { defineAgent, defineSkill, type LlmMessage, openRuns } from '../../../index.ts';
 import { charsPerToken } from '../../../sim/model-servers/prefix-cache.ts';
@@ -10,17 +11,19 @@ const converse = defineSkill({ name: 'converse', description: 'Holds a dialogue'
 
 export const toText = (start: string, tokens: number) => start.padEnd(tokens * charsPerToken, ' so it is');
 
-function defineTalker(trial: Trial) {
-  const handler = converse.handle(async (id, self) => {
-    const { opening, turns } = planDialogue(trial, Number(id));
-    const messages: LlmMessage[] = [
-      { role: 'system', content: toText(`Text ${opening}.`, trial.job.opening) },
-    ];
+function defineTalker(trial: Trial, dialoguesPerInput: number) {
+  const handler = converse.handle(async (input, self) => {
+    const firstId = Number(input) * dialoguesPerInput;
 
-    for (const { asked, written, pauseMs } of turns) {
-      if (pauseMs > 0) await new Promise((resolve) => setTimeout(resolve, pauseMs));
-      messages.push({ role: 'user', content: toText(`${written} tokens for ${id}.`, asked) });
-      messages.push({ role: 'assistant', content: await self.llm(messages) });
+    for (let id = firstId; id < firstId + dialoguesPerInput; id++) {
+      const { opening, turns } = planDialogue(trial, id);
+      const messages: LlmMessage[] = [{ role: 'system', content: toText(`Text ${opening}.`, trial.job.opening) }];
+
+      for (const { asked, written, pauseMs } of turns) {
+        if (pauseMs > 0) await new Promise((resolve) => setTimeout(resolve, pauseMs));
+        messages.push({ role: 'user', content: toText(`${written} tokens for ${id}.`, asked) });
+        messages.push({ role: 'assistant', content: await self.llm(messages) });
+      }
     }
     return 'done';
   });
@@ -28,30 +31,33 @@ function defineTalker(trial: Trial) {
 }
 
 /** Starts one replica for each GPU. A replica runs only 16 tool calls at once, so fewer would limit the batch. */
-async function startPool(mesh: TestMesh, trial: Trial) {
+async function startPool(mesh: TestMesh, trial: Trial, dialoguesPerInput: number) {
   const reply = ({ prompt }: { readonly prompt: string }) => Number.parseInt(prompt, 10);
   const nodes = Array.from({ length: trial.serverCount }, (_, at) => Math.floor(at / gpusPerMachine));
   const servers = await Promise.all(
     nodes.map((node, at) => mesh.shareModel({ ...describeGpu(trial, at), node, reply })),
   );
-  await mesh.deploy(defineTalker(trial), { replicas: nodes });
+  await mesh.deploy(defineTalker(trial, dialoguesPerInput), { replicas: nodes });
   return servers;
 }
 
 export interface MeshInit {
-  readonly inputCount: number;
+  /** If a batch cannot have so many inputs, each input holds several dialogues in a row. */
+  readonly dialogueCount: number;
   /** They run before the batch, and beside it. */
   before(mesh: TestMesh): Promise<void>;
   beside(mesh: TestMesh): Promise<void>;
 }
 
 /** Resolves with the tokens for each GPU and second. @throws Error if an input fails, or the inputs run out */
-export function runOnMesh(trial: Trial, { inputCount, before, beside }: MeshInit): Promise<number[]> {
+export function runOnMesh(trial: Trial, { dialogueCount, before, beside }: MeshInit): Promise<number[]> {
   const { serverCount, seconds, seed } = trial;
   const machineCount = Math.ceil(serverCount / gpusPerMachine);
+  const dialoguesPerInput = Math.ceil(dialogueCount / batchLimits.inputsMax);
+  const inputCount = Math.ceil(dialogueCount / dialoguesPerInput);
 
   return testMesh({ nodes: Math.max(3, machineCount), seed, roundTripMs: 1 }, async (mesh) => {
-    const servers = await startPool(mesh, trial);
+    const servers = await startPool(mesh, trial, dialoguesPerInput);
     await before(mesh);
 
     const runs = openRuns(mesh.user.agent);

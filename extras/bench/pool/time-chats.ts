@@ -4,7 +4,7 @@ import type { TestMesh } from '../../../testing/index.ts';
 import type { Trial } from './jobs.ts';
 import { type MeshInit, toText } from './run-on-mesh.ts';
 
-const chatCount = 20;
+const chatCount = 100;
 const promptTokens = 1_000;
 
 export function timeChats({ seconds }: Trial) {
@@ -21,8 +21,8 @@ export function timeChats({ seconds }: Trial) {
     await Promise.all(chats);
   }
 
-  const hooks: Omit<MeshInit, 'inputCount'> = {
-    before: (mesh) => chat(mesh, times.idle, 5_000),
+  const hooks: Omit<MeshInit, 'dialogueCount'> = {
+    before: (mesh) => chat(mesh, times.idle, 20_000),
     async beside(mesh) {
       const halfMs = 500 * seconds;
       await mesh.sleep(halfMs);
