@@ -117,7 +117,10 @@ export class ServerPool {
     const heard = this.#servers.filter(isHeard);
     this.#means = {
       load: meanOf(this.#servers, loadOf),
-      heard: { load: meanOf(heard, loadOf), slots: meanOf(heard.length > 0 ? heard : this.#servers, slotsOf) },
+      heard: {
+        load: meanOf(heard, loadOf),
+        slots: meanOf(heard.length > 0 ? heard : this.#servers, slotsOf),
+      },
       atMs: Date.now(),
     };
     return this.#means;

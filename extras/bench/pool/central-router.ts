@@ -16,7 +16,9 @@ interface Run extends Policy {
   readonly rates: readonly number[];
 }
 
-const openCounts = [16, 20, 24, 28, 32, 36, 40, 44, 48, 56, 64, 72, 80, 96, 112, 128, 144, 160, 176, 192, 224, 256];
+const openCounts = [
+  16, 20, 24, 28, 32, 36, 40, 44, 48, 56, 64, 72, 80, 96, 112, 128, 144, 160, 176, 192, 224, 256,
+];
 const rampMs = 5_000;
 /** A larger pool gets the concurrency that is best for this one. */
 const searchedServersMax = 16;
@@ -27,14 +29,24 @@ export function runBaselines(trial: Trial, likelyOpenCount: number) {
   const central = findBestRun(searched, 1, openCounts, likelyOpenCount);
   // With more dialogues, a run ends before their histories have grown, which would flatter it.
   const comparable = openCounts.filter((count) => count <= central.openPerServer);
-  const leastLoaded = findBestRun(searched, 0, comparable.toReversed().filter((_, at) => at % 3 === 0));
+  const leastLoaded = findBestRun(
+    searched,
+    0,
+    comparable.toReversed().filter((_, at) => at % 3 === 0),
+  );
 
-  const scale = (run: Run) => (searched.serverCount === trial.serverCount ? run.rates : runCentrally(trial, run));
+  const scale = (run: Run) =>
+    searched.serverCount === trial.serverCount ? run.rates : runCentrally(trial, run);
   return { central: scale(central), leastLoaded: scale(leastLoaded), openPerServer: central.openPerServer };
 }
 
 /** Tries the neighbours of `firstCount` in both directions, until that stops helping. */
-function findBestRun(trial: Trial, cacheWeight: number, counts: readonly number[], firstCount = counts[0]!): Run {
+function findBestRun(
+  trial: Trial,
+  cacheWeight: number,
+  counts: readonly number[],
+  firstCount = counts[0]!,
+): Run {
   function run(openPerServer: number): Run {
     const policy = { cacheWeight, openPerServer };
     return { ...policy, rates: runCentrally(trial, policy) };
@@ -64,7 +76,8 @@ function runCentrally(trial: Trial, { cacheWeight, openPerServer }: Policy): num
   let written = 0;
 
   function choose(blockKeys: readonly number[]): Engine {
-    const loadOf = ({ engine: { load }, speed }: (typeof servers)[number]) => (load.running + load.waiting + 1) / speed;
+    const loadOf = ({ engine: { load }, speed }: (typeof servers)[number]) =>
+      (load.running + load.waiting + 1) / speed;
     const meanLoad = servers.reduce((sum, server) => sum + loadOf(server), 0) / serverCount;
     let best = { engine: servers[0]!.engine, cost: Infinity };
 

@@ -55,9 +55,13 @@ export async function runPoolBench({
     const trial: Trial = { ...work, ...sizes[size], seed };
     const { central, leastLoaded, openPerServer } = runBaselines(trial, open);
 
-    const meshTrial = size === 'large' && name === 'agents' ? { ...trial, seconds: largeAgentsSeconds } : trial;
+    const meshTrial =
+      size === 'large' && name === 'agents' ? { ...trial, seconds: largeAgentsSeconds } : trial;
     const chats = timeChats(meshTrial);
-    const mesh = await runOnMesh(meshTrial, { dialogueCount: countDialogues(meshTrial, central), ...chats.hooks });
+    const mesh = await runOnMesh(meshTrial, {
+      dialogueCount: countDialogues(meshTrial, central),
+      ...chats.hooks,
+    });
 
     for (const [router, rates] of Object.entries({ mesh, central, leastLoaded })) {
       figures[`${name}.${router}`] = Math.round(findSteadyRate(rates));
@@ -78,7 +82,10 @@ export async function runPoolBench({
   }
 
   if (plot !== undefined) {
-    const axes = { xName: 'Seconds since the start of the batch', yName: 'Tokens a second for each simulated GPU' };
+    const axes = {
+      xName: 'Seconds since the start of the batch',
+      yName: 'Tokens a second for each simulated GPU',
+    };
     await writeFile(plot, drawPlot({ title: 'A batch with no option fills its GPUs', ...axes, lines }));
   }
   return { bench: 'pool', machine: describeMachine(), figures, goals };

@@ -17,7 +17,9 @@ function defineTalker(trial: Trial, dialoguesPerInput: number) {
 
     for (let id = firstId; id < firstId + dialoguesPerInput; id++) {
       const { opening, turns } = planDialogue(trial, id);
-      const messages: LlmMessage[] = [{ role: 'system', content: toText(`Text ${opening}.`, trial.job.opening) }];
+      const messages: LlmMessage[] = [
+        { role: 'system', content: toText(`Text ${opening}.`, trial.job.opening) },
+      ];
 
       for (const { asked, written, pauseMs } of turns) {
         if (pauseMs > 0) await new Promise((resolve) => setTimeout(resolve, pauseMs));
