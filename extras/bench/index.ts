@@ -19,7 +19,7 @@ export interface BenchFlags {
   readonly examples?: string | true | undefined;
   /** The folder of another release to compare with, for `teams`. */
   readonly release?: string | undefined;
-  /** A file for the SVG plot of `pool`. */
+  /** A file for the SVG plot of `pool`, which shows its first part. */
   readonly plot?: string | undefined;
   /** The parts of `operations`, `pool`, `recorded` or `stepped` to run, separated by commas. */
   readonly part?: string | undefined;

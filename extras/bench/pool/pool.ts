@@ -18,15 +18,13 @@ const sizes = {
 /** `open` is where the search for the central router's best concurrency begins. */
 const parts = {
   agents: { job: jobs.agents, isUnequal: false, open: 48 },
-  documents: { job: jobs.documents, isUnequal: false, open: 128 },
+  documents: { job: jobs.documents, isUnequal: false, open: 160 },
   dialogues: { job: jobs.dialogues, isUnequal: false, open: 160 },
-  reviews: { job: jobs.reviews, isUnequal: false, open: 64 },
+  reviews: { job: jobs.reviews, isUnequal: false, open: 80 },
   'unequal-agents': { job: jobs.agents, isUnequal: true, open: 36 },
   'unequal-documents': { job: jobs.documents, isUnequal: true, open: 80 },
   'unequal-dialogues': { job: jobs.dialogues, isUnequal: true, open: 112 },
 };
-/** The batch of `agents` is at its full size after 80 s. On 250 servers, each further minute takes ten to simulate. */
-const largeAgentsSeconds = 140;
 
 interface PoolInit {
   readonly size?: keyof typeof sizes | undefined;
@@ -55,13 +53,8 @@ export async function runPoolBench({
     const trial: Trial = { ...work, ...sizes[size], seed };
     const { central, leastLoaded, openPerServer } = runBaselines(trial, open);
 
-    const meshTrial =
-      size === 'large' && name === 'agents' ? { ...trial, seconds: largeAgentsSeconds } : trial;
-    const chats = timeChats(meshTrial);
-    const mesh = await runOnMesh(meshTrial, {
-      dialogueCount: countDialogues(meshTrial, central),
-      ...chats.hooks,
-    });
+    const chats = timeChats(trial);
+    const mesh = await runOnMesh(trial, { dialogueCount: countDialogues(trial, central), ...chats.hooks });
 
     for (const [router, rates] of Object.entries({ mesh, central, leastLoaded })) {
       figures[`${name}.${router}`] = Math.round(findSteadyRate(rates));
