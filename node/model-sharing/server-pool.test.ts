@@ -1,67 +1,99 @@
-import { expect, test } from 'vitest';
-import { partial } from '../../test/harness/partial.ts';
+import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import type { CatalogEntry } from './catalog.ts';
-import type { InferenceRequest } from './inference-request.ts';
+import { readRequest } from './inference-request.ts';
 import { ServerPool, sampleSize, smallPoolMax } from './server-pool.ts';
 import { createServerStates, keyOf } from './server-states.ts';
 
-const longText = 'A long manual. '.repeat(200);
-const requestOf = (text: string) => partial<InferenceRequest>({ task: '', turns: [{ text }] });
+beforeEach(() => void vi.useFakeTimers());
+afterEach(() => void vi.useRealTimers());
 
-function listServers(length: number): CatalogEntry[] {
-  return Array.from({ length }, (_, at) =>
-    partial<CatalogEntry>({ credential: { agent: `gpu-${at}` }, model: { name: 'small' }, slots: 8 }),
-  );
+/** What a server has last reported. The node has never heard from one without it. */
+type Report = { readonly calls: number; readonly slots: number; readonly ageMs?: number } | undefined;
+
+function openPool(reports: readonly Report[]): ServerPool {
+  const states = createServerStates({ reasonOf: () => undefined, begin: () => () => undefined });
+  const servers = reports.map((report, at) => {
+    const server = { credential: { agent: String(at) }, model: { name: 'm' }, slots: 4 } as CatalogEntry;
+    if (report !== undefined) {
+      const { calls, slots, ageMs = 0 } = report;
+      Object.assign(states.stateOf(server), { otherCalls: calls, slots, heardAtMs: Date.now() - ageMs });
+    }
+    return server;
+  });
+  return new ServerPool(servers, states);
 }
 
-function openPool(servers: readonly CatalogEntry[], avoidedKey?: string) {
-  const reasonOf = (_kind: string, key: string) => (key === avoidedKey ? 'slow' : undefined);
-  const states = createServerStates(partial({ reasonOf }));
-  return { pool: new ServerPool(servers, states), states };
+function toRequest(system: string, prompt: string) {
+  const messages = [
+    { role: 'system', content: system },
+    { role: 'user', content: prompt },
+  ];
+  const fields = { model: 'm', messages };
+  return readRequest('/chat/completions', Buffer.from(JSON.stringify(fields)), fields);
 }
 
-const servers = listServers(4);
-const findHome = (among: readonly CatalogEntry[], text = longText) =>
-  openPool(among).pool.findHome(requestOf(text));
-const home = servers.find((server) => keyOf(server) === findHome(servers))!;
-const nextHomeKey = findHome(servers.filter((server) => server !== home));
+const toText = (start: unknown, chars: number) => String(start).padEnd(chars, '.');
+const range = (length: number) => Array.from({ length }, (_, at) => at);
+const requests = range(600).map((at) => toRequest(toText(at, 2_000), 'Why?'));
+const findHomes = (reports: readonly Report[]) => {
+  const pool = openPool(reports);
+  return requests.map((request) => pool.findHome(request));
+};
+const shareOfFirst = (reports: readonly Report[]) =>
+  findHomes(reports).filter((home) => home === '0').length / requests.length;
 
-test('all nodes send calls with the same long opening to the same server', () => {
-  expect(findHome(servers.toReversed(), `${longText}Another question`)).toBe(keyOf(home));
+test.each<[string, (at: number) => [string, string], number]>([
+  ['one long system prompt, and shorter tasks', (at) => [toText('Rules', 9_000), toText(at, 3_000)], 1],
+  ['one document, and different questions', (at) => ['Be brief.', toText('Text', 9_000) + at], 1],
+  ['one system prompt, and longer documents', (at) => [toText('Rules', 3_000), toText(at, 9_000)], 4],
+])('the longer text chooses the servers of calls with %s', (_, write, homeCount) => {
+  const pool = openPool(range(4).map(() => undefined));
+  const homes = range(50).map((at) => pool.findHome(toRequest(...write(at))));
+
+  expect(homes).not.toContain(undefined);
+  expect(new Set(homes).size).toBe(homeCount);
 });
 
-test('different openings spread over all servers', () => {
-  const homes = Array.from({ length: 40 }, (_, at) => findHome(servers, `${at} ${longText}`));
-  expect(new Set(homes).size).toBe(servers.length);
+test('a server with half the slots gets half as many openings', () => {
+  const share = shareOfFirst([
+    { calls: 10, slots: 20 },
+    { calls: 20, slots: 40 },
+  ]);
+  expect(share).toBeCloseTo(1 / 3, 1);
+});
+
+test('a server that fills up gives some openings away, and takes no new ones', () => {
+  const other = { calls: 20, slots: 40 };
+  const before = findHomes([other, other]);
+  const after = findHomes([{ calls: 32, slots: 40 }, other]);
+  const moves = after.filter((home, at) => home !== before[at]);
+
+  expect(new Set(moves)).toEqual(new Set(['1']));
+  expect(moves.length / requests.length).toBeCloseTo(0.15, 1);
+});
+
+test.each<[string, Report]>([
+  ['no report', undefined],
+  ['an old report', { calls: 0, slots: 40, ageMs: 60_000 }],
+])('a server with %s counts as an average one, so that nodes agree', (_, report) => {
+  const busy = { calls: 30, slots: 40 };
+  expect(findHomes([report, busy, busy])).toEqual(findHomes([busy, busy, busy]));
+});
+
+test('a server far above the mean load gets no opening', () => {
+  const idle = { calls: 0, slots: 40 };
+  expect(shareOfFirst([{ calls: 20, slots: 40 }, idle, idle])).toBe(0);
 });
 
 test('a short prompt prefers no server', () => {
-  expect(findHome(servers, 'Hello')).toBeUndefined();
-});
-
-test.each([
-  ['stay at a home that has a few calls more than the others', 2, 0, keyOf(home)],
-  ['stay at a home that is as full as the others', 8, 8, keyOf(home)],
-  ['spill to the next home if the first is far above the mean load', 6, 0, nextHomeKey],
-])('calls %s', (_, homeCalls, otherCalls, key) => {
-  const { pool, states } = openPool(servers);
-  for (const server of servers) states.stateOf(server).ownCalls = server === home ? homeCalls : otherCalls;
-
-  expect(pool.findHome(requestOf(longText))).toBe(key);
-});
-
-test('a home that is rate-limited or avoided gives way to the next', () => {
-  const { pool, states } = openPool(servers);
-  states.noteLimit(home, 3_600_000);
-
-  expect(pool.findHome(requestOf(longText))).toBe(nextHomeKey);
-  expect(openPool(servers, keyOf(home)).pool.findHome(requestOf(longText))).toBe(nextHomeKey);
+  expect(openPool([undefined, undefined]).findHome(toRequest('Be brief.', 'Hello'))).toBeUndefined();
 });
 
 test('a call compares all servers of a small pool, and its own and a few others of a large one', () => {
-  expect(openPool(listServers(smallPoolMax)).pool.draw([])).toHaveLength(smallPoolMax);
+  const poolOf = (count: number) => openPool(range(count).map(() => undefined));
+  expect(poolOf(smallPoolMax).draw([])).toHaveLength(smallPoolMax);
 
-  const drawn = openPool(listServers(100)).pool.draw(['gone', 'gpu-42']).map(keyOf);
-  expect(drawn[0]).toBe('gpu-42');
+  const drawn = poolOf(100).draw(['gone', '42']).map(keyOf);
+  expect(drawn[0]).toBe('42');
   expect(drawn.length).toBeLessThanOrEqual(1 + sampleSize);
 });
