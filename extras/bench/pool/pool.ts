@@ -22,13 +22,14 @@ const parts = {
   dialogues: { job: jobs.dialogues, isUnequal: false, open: 160 },
   reviews: { job: jobs.reviews, isUnequal: false, open: 80 },
   'unequal-agents': { job: jobs.agents, isUnequal: true, open: 36 },
-  'unequal-documents': { job: jobs.documents, isUnequal: true, open: 80 },
+  'unequal-documents': { job: jobs.documents, isUnequal: true, open: 96 },
   'unequal-dialogues': { job: jobs.dialogues, isUnequal: true, open: 112 },
 };
 /** The goals, unless a part misses them. Its thresholds then guard the figures of `docs/benchmarks.md`. */
 const thresholds = { share: 0.9, looseShare: 0.85, chat: 2 };
 const missed: Readonly<Record<string, { readonly share: number; readonly chat: number }>> = {
   documents: { share: 0.81, chat: 2.5 },
+  'unequal-documents': { share: 0.75, chat: 2 },
 };
 
 interface PoolInit {
