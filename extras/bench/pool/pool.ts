@@ -25,12 +25,7 @@ const parts = {
   'unequal-documents': { job: jobs.documents, isUnequal: true, open: 96 },
   'unequal-dialogues': { job: jobs.dialogues, isUnequal: true, open: 112 },
 };
-/** The goals, unless a part misses them. Its thresholds then guard the figures of `docs/benchmarks.md`. */
 const thresholds = { share: 0.9, looseShare: 0.85, chat: 2 };
-const missed: Readonly<Record<string, { readonly share: number; readonly chat: number }>> = {
-  documents: { share: 0.81, chat: 2.5 },
-  'unequal-documents': { share: 0.75, chat: 2 },
-};
 
 interface PoolInit {
   readonly size?: keyof typeof sizes | undefined;
@@ -68,8 +63,7 @@ export async function runPoolBench({
     }
     figures[`${name}.central.openPerServer`] = openPerServer;
     const against = (rates: readonly number[]) => round(findSteadyRate(mesh) / findSteadyRate(rates));
-    const goalShare = size === 'large' || trial.isUnequal ? thresholds.looseShare : thresholds.share;
-    const { share, chat } = missed[name] ?? { share: goalShare, chat: thresholds.chat };
+    const share = size === 'large' || trial.isUnequal ? thresholds.looseShare : thresholds.share;
     goals.push(atLeast(`${name}: against the central router`, against(central), share));
     if (name === 'agents' || name === 'documents') {
       goals.push(atLeast(`${name}: against the least loaded server`, against(leastLoaded), 2));
@@ -78,7 +72,8 @@ export async function runPoolBench({
     const { idleMs, busyMs } = chats.read();
     figures[`${name}.chat.idleMs`] = idleMs;
     figures[`${name}.chat.busyMs`] = busyMs;
-    goals.push(atMost(`${name}: a chat's first token, against an idle pool`, round(busyMs / idleMs), chat));
+    const slowdown = round(busyMs / idleMs);
+    goals.push(atMost(`${name}: a chat's first token, against an idle pool`, slowdown, thresholds.chat));
   }
 
   if (plot !== undefined) {
