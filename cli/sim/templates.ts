@@ -60,7 +60,7 @@ export default function makeAgent(index: number, agentCount: number, { topic }: 
 
 // Called before the first round and after each, for metrics of the whole society.
 export function observe({ valuesOf, measure }: StepObserverContext) {
-  const opinions = valuesOf('opinion').filter((one) => one !== null);
+  const opinions = valuesOf('opinion').filter((opinion) => opinion !== null);
   if (opinions.length > 0) measure('spread', Math.max(...opinions) - Math.min(...opinions));
 }
 `,

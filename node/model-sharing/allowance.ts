@@ -71,7 +71,8 @@ export function allow(
 
   for (const budget of budgets) {
     const { kind, free, held, isHeld } = budget;
-    const [perInput, perOutput] = kind === 'tokens' ? [1, 1] : [likely.in / 1e6, highest.out / 1e6];
+    const perInput = kind === 'tokens' ? 1 : likely.in / 1e6;
+    const perOutput = kind === 'tokens' ? 1 : highest.out / 1e6;
     const priceOf = (read: number, written: number) => read * perInput + written * demand.answers * perOutput;
     if (priceOf(demand.input + stored, least) > free + held) return { usedUp: budget };
 

@@ -72,7 +72,8 @@ export class Realm {
     const context: EnvironmentContext = Object.assign(given, {
       settings: this.module.fit(given.settings),
       every: (intervalMs: number, change: () => void) => {
-        if (!(intervalMs >= 1)) {
+        const isInterval = intervalMs >= 1;
+        if (!isInterval) {
           throw new RangeError(`\`every\` needs an interval of at least 1 ${unit}, not ${intervalMs}`);
         }
         every(intervalMs, () => performNow(this.module, noAgent, 'every', change));

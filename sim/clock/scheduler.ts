@@ -65,7 +65,8 @@ export class EventScheduler {
    */
   schedule(atTick: number, a: number, b: number): void {
     const delay = atTick - this.nowTick;
-    if (!(delay >= 0)) throw new RangeError(`tick ${atTick} has passed; the current tick is ${this.nowTick}`);
+    const isAhead = delay >= 0;
+    if (!isAhead) throw new RangeError(`tick ${atTick} has passed; the current tick is ${this.nowTick}`);
     this.pendingCount++;
     if (delay < this.#wheelTicks) this.#append(atTick & this.#mask, a, b);
     else this.#postpone(atTick, a, b);

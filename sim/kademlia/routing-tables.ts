@@ -172,7 +172,8 @@ export function fillTables(tables: RoutingTables, peers: readonly number[], rand
     for (let bucket = 0; bucket < tables.bucketCount && high - low > 1; bucket++) {
       const middle = splitAt(tables, sorted, low, high, bucket);
       const isHigh = bitAt(tables, peer, bucket) === 1;
-      const [otherLow, otherHigh] = isHigh ? [low, middle] : [middle, high];
+      const otherLow = isHigh ? low : middle;
+      const otherHigh = isHigh ? middle : high;
       const isLast = bucket === tables.bucketCount - 1;
       fillBucket(tables, peer, sorted, isLast ? low : otherLow, isLast ? high : otherHigh, random);
       if (isHigh) low = middle;

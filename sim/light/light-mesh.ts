@@ -119,7 +119,8 @@ export class LightMesh implements LightHost {
   }
 
   after(agent: number, delayMs: number, word: string): void {
-    if (!(delayMs >= 0)) throw new RangeError(`\`after\` needs a delay of at least 0 ms, not ${delayMs}`);
+    const isDelay = delayMs >= 0;
+    if (!isDelay) throw new RangeError(`\`after\` needs a delay of at least 0 ms, not ${delayMs}`);
     if (this.#init.isLossless) this.#post(this.#tickAfter(delayMs), alarmKind | agent, word);
     else this.world.after(agent, delayMs, () => this.#wake(agent, { type: 'alarm', word }));
   }

@@ -49,7 +49,9 @@ export function checkMachineFaults({ peers, mode = 'full', faults = [] }: Faulty
   for (const fault of faults.filter(isMachineFault)) {
     const name = `a ${fault.kind} fault`;
     if (mode !== 'full') fail('faults', `the ${mode} mode does not support ${name}`, 'Use `mode: full`.');
-    if ((fault.peers === undefined) === (fault.peerShare === undefined)) {
+    const hasPeers = fault.peers !== undefined;
+    const hasShare = fault.peerShare !== undefined;
+    if (hasPeers === hasShare) {
       fail('faults', `${name} needs either \`peers\` or \`peerShare\``, 'Write, for example, `peers: [2]`.');
     }
 

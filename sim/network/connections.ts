@@ -140,7 +140,9 @@ export class ConnectionModel {
 
   /** Opens a connection for gossip. Two hidden nodes have heard of each other from a relay that both use. */
   pin(from: number, to: number): void {
-    const [caller, callee] = this.isHidden[to] === 1 ? [to, from] : [from, to];
+    const isReversed = this.isHidden[to] === 1;
+    const caller = isReversed ? to : from;
+    const callee = isReversed ? from : to;
     const isRelayed = this.isHidden[callee] === 1;
     const relay = isRelayed ? (this.#open[from]!.get(to)?.relay ?? this.#chooseRelay(callee)) : undefined;
     if (relay !== undefined) for (const end of [caller, callee]) this.pin(end, relay);
@@ -269,11 +271,15 @@ export class ConnectionModel {
   /** As `peers/connection-watch.ts`: the oldest caller goes, but not one of those that look for a relay here. */
   #evict(node: number): void {
     const callers = [...this.#open[node]!]
-      .filter(([, one]) => one.caller !== node && !one.isPinned)
+      .filter(([, connection]) => connection.caller !== node && !connection.isPinned)
       .map(([other]) => other);
     const nearest = new Set(callers.toSorted(this.#parts.byDistance(node)).slice(0, this.#maxOf(node) / 4));
     const answered = [...(this.hasGreetings ? this.#open[node]! : [])]
-      .filter(([, one]) => !one.isPinned && Math.max(one.readyTick, ...one.usedTicks) < this.#parts.nowTick())
+      .filter(
+        ([, connection]) =>
+          !connection.isPinned &&
+          Math.max(connection.readyTick, ...connection.usedTicks) < this.#parts.nowTick(),
+      )
       .map(([other]) => other);
     const least = chooseEvicted(
       callers,

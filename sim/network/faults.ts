@@ -138,7 +138,9 @@ function compileEffect(rule: FaultRule, peerCount: number, random: RandomStream)
       const slice = (peer: number) => peer % rule.islandCount;
       return (from, to, now, fate) => {
         const cut = Math.floor(now / everyTicks) % rule.islandCount;
-        return (slice(from) === cut) !== (slice(to) === cut) && drop(fate);
+        const isSenderCut = slice(from) === cut;
+        const isReceiverCut = slice(to) === cut;
+        return isSenderCut !== isReceiverCut && drop(fate);
       };
     }
   }

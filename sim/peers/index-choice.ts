@@ -25,10 +25,10 @@ export function noteIndex(scenario: IndexFacts): string | undefined {
   if (scenario.index === undefined && index === 'dht') return directoryNote;
 
   const isLarge = scenario.peers >= gossipNodesMax;
-  if (index === 'auto' || (index === 'dht') === isLarge) return undefined;
+  const usesDht = index === 'dht';
+  if (index === 'auto' || usesDht === isLarge) return undefined;
 
-  const [runs, real] = isLarge
-    ? [`${gossipNodesMax} or more`, 'the DHT']
-    : [`fewer than ${gossipNodesMax}`, 'gossip'];
+  const runs = isLarge ? `${gossipNodesMax} or more` : `fewer than ${gossipNodesMax}`;
+  const real = isLarge ? 'the DHT' : 'gossip';
   return `Runs of ${runs} nodes used \`index: ${index}\`, but real nodes would have found agents through ${real}. Set \`index: auto\` to do as they do.`;
 }

@@ -252,7 +252,8 @@ export class SimAgent {
       random: () => random.unit(),
       send: (message) => this.send(message),
       after: (delayMs, word) => {
-        if (!(delayMs >= 0)) throw new RangeError(`\`after\` needs a delay of at least 0 ms, not ${delayMs}`);
+        const isDelay = delayMs >= 0;
+        if (!isDelay) throw new RangeError(`\`after\` needs a delay of at least 0 ms, not ${delayMs}`);
         const session = this.#session;
         this.#after(delayMs, () => {
           if (session === this.#session && !world.isQuiet) {

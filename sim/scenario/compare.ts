@@ -326,7 +326,8 @@ function describeTest(comparison: Omit<Comparison, 'verdict'>, testCount: number
 /** Describes the parameters that two grid points share, and those in which they differ. */
 function describeSides({ point, otherPoint = point }: Pick<Comparison, 'point' | 'otherPoint'>) {
   const name = (of: Point, isShared: boolean) => {
-    const part = Object.entries(of).filter(([key]) => (point[key] === otherPoint[key]) === isShared);
+    const isEqual = (key: string) => point[key] === otherPoint[key];
+    const part = Object.entries(of).filter(([key]) => isEqual(key) === isShared);
     return part.length === 0 ? '' : describePoint(Object.fromEntries(part));
   };
   const shared = name(point, true);

@@ -70,7 +70,7 @@ test('the answer names a clear interaction, and effects that only add up are non
       'y',
     ),
   );
-  expect(cases.filter(([one]) => one!.isClear).length).toBeLessThan(32);
+  expect(cases.filter(([contrast]) => contrast!.isClear).length).toBeLessThan(32);
   expect(
     findInteractions(
       sweep((a, b) => 0.1 + 0.7 * a + 0.2 * b),

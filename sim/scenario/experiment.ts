@@ -160,7 +160,7 @@ export function writeResults(
   write('summary.json', formatSummary(summary));
   write('metrics.csv', formatMetricsCsv(runs, about.metrics));
   const answers = runs.flatMap(({ task: { point, seed }, result: { cases = [] } }) =>
-    cases.map(({ metrics, ...one }) => `${JSON.stringify({ point, seed, ...one, ...metrics })}\n`),
+    cases.map(({ metrics, ...fields }) => `${JSON.stringify({ point, seed, ...fields, ...metrics })}\n`),
   );
   if (answers.length > 0) write('answers.jsonl', answers.join(''));
   if ('rows' in settings) writeAgentRows(folder, runs);

@@ -222,16 +222,16 @@ const conversationsMax = 10;
 
 function formatConversations(runs: readonly FinishedRun[]): string {
   const all = runs.flatMap(({ task, result }) =>
-    (result.conversations ?? []).map((conversation) => ({ task, one: conversation })),
+    (result.conversations ?? []).map((conversation) => ({ task, conversation })),
   );
   if (all.length === 0) return '';
   const slowest = all
-    .sort((a, b) => b.one.durationMs - a.one.durationMs || a.task.index - b.task.index)
+    .sort((a, b) => b.conversation.durationMs - a.conversation.durationMs || a.task.index - b.task.index)
     .slice(0, conversationsMax);
   const rows = slowest.map(
-    ({ task, one }) =>
-      `<tr><td>${escapeHtml(one.name)}</td><td>${showNumber(one.durationMs)}</td><td>${showNumber(one.startMs)}</td>` +
-      `<td>${one.messageCount}</td><td>${one.participantCount}</td>` +
+    ({ task, conversation }) =>
+      `<tr><td>${escapeHtml(conversation.name)}</td><td>${showNumber(conversation.durationMs)}</td><td>${showNumber(conversation.startMs)}</td>` +
+      `<td>${conversation.messageCount}</td><td>${conversation.participantCount}</td>` +
       `<td>${escapeHtml(describePoint(task.point))}, seed ${task.seed}</td></tr>`,
   );
   const head = ['Conversation', 'Duration, ms', 'Start, ms', 'Messages', 'Agents', 'Run'];

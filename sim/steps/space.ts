@@ -303,7 +303,8 @@ function wrapOnce(at: number, count: number): number {
 }
 
 function checkRadius(radius: number): void {
-  if (typeof radius !== 'number' || !(radius >= 0)) {
+  const isRadius = typeof radius === 'number' && radius >= 0;
+  if (!isRadius) {
     throw new RangeError(`A radius needs a number of at least 0, not ${radius}`);
   }
 }

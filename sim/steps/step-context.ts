@@ -83,7 +83,8 @@ export class SharedContext implements StepContext {
   readonly random = (): number => this.#state.random.unit();
 
   readonly pick = <Item>(items: readonly Item[]): Item => {
-    if (!(items?.length > 0)) throw new RangeError('`pick` needs a list with at least one item');
+    const hasItems = items?.length > 0;
+    if (!hasItems) throw new RangeError('`pick` needs a list with at least one item');
     return items[this.#state.random.below(items.length)]!;
   };
 

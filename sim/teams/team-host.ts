@@ -171,8 +171,8 @@ export class TeamHost {
         `The run ended after ${this.describeProgress()}. Raise \`phases.runMs\`.`,
       );
     }
-    const cases = this.#answers.map(({ usage, metrics, ...one }) => ({
-      ...one,
+    const cases = this.#answers.map(({ usage, metrics, ...answer }) => ({
+      ...answer,
       metrics: { ...metrics, ...usage },
     }));
     const delivered = this.#answers.reduce((sum, { usage }) => sum + usage.messages, 0);

@@ -209,10 +209,11 @@ export function describeAgentFiles(members: readonly Member[]): Record<string, u
   const hide = (value: string) => (secretForm.test(value) ? value : '***');
   const redact = (key: string, value: unknown): unknown => {
     if (key === 'headers' || key === 'env') {
-      return value && Object.fromEntries(Object.entries(value).map(([name, one]) => [name, hide(one)]));
+      return value && Object.fromEntries(Object.entries(value).map(([name, field]) => [name, hide(field)]));
     }
     if (key !== 'mcp' || value === undefined) return value;
-    const [first = '', ...rest] = Array.isArray(value) ? value : String(value).split(/\s+/);
+    const words = Array.isArray(value) ? value : String(value).split(/\s+/);
+    const [first = '', ...rest] = words;
     if (/^https?:/i.test(first)) return `${URL.parse(first)?.origin}/***`;
     return rest.length > 0 ? `${first.includes('=') ? '***' : first} ***` : first;
   };

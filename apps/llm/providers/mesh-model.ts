@@ -46,7 +46,7 @@ export function openMeshModel(choice: ModelChoice, access: () => OpenAiAccess): 
 
   function open(name: string, servers: readonly SharedModel[] = []): Promise<Model> {
     const { baseURL: url, apiKey } = access();
-    const readWindow = async () => windowOf((await find()).find(([one]) => one!.name === name) ?? []);
+    const readWindow = async () => windowOf((await find()).find(([first]) => first!.name === name) ?? []);
     // A call may reach any of the servers.
     const api = servers.every((server) => server.api === servers[0]!.api) ? servers[0]?.api : undefined;
     const key = `${url} ${name} ${api}`;
@@ -71,7 +71,7 @@ export function openMeshModel(choice: ModelChoice, access: () => OpenAiAccess): 
 
   const call: Model = async (request) => {
     const servers = await find(request.readers);
-    const found = servers.map(([one]) => one!.name);
+    const found = servers.map(([first]) => first!.name);
     if (found.length === 0 && choice.name === 'auto') {
       throw new AmpError(
         'AMP-1507',

@@ -29,7 +29,11 @@ export interface Served {
 
 const feedbackSchema = z
   .object({ id: z.string(), score: z.number().min(0).max(1).optional(), answer: z.json().optional() })
-  .refine(({ score, answer = null }) => (score === undefined) !== (answer === null) && answer !== '');
+  .refine(({ score, answer = null }) => {
+    const hasScore = score !== undefined;
+    const hasAnswer = answer !== null;
+    return hasScore !== hasAnswer && answer !== '';
+  });
 type Feedback = z.infer<typeof feedbackSchema>;
 type Entry = Served & { readonly bytes: number; feedback?: Feedback };
 

@@ -222,7 +222,9 @@ class Player {
     });
     this.#log(self, `hired ${workers.p0}${describeBill(usage)}${describeChecks({ price })}`);
 
-    const scores = Object.fromEntries(Object.entries(results).map(([part, one]) => [part, one === 'ok']));
+    const scores = Object.fromEntries(
+      Object.entries(results).map(([part, verdict]) => [part, verdict === 'ok']),
+    );
     if (step.rates === 'now') await self.rate(receipt, scores);
     if (step.rates === 'late') this.#unrated.push(JSON.stringify([receipt, scores]));
   }
