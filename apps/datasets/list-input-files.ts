@@ -1,6 +1,6 @@
 /** Finds the files that a path, a folder or a pattern names. */
 import { globSync, statSync } from 'node:fs';
-import { join, resolve, sep } from 'node:path';
+import { extname, join, resolve, sep } from 'node:path';
 import { type DatasetInit, refuse } from './dataset.ts';
 import { formatOf } from './open-dataset.ts';
 
@@ -30,12 +30,29 @@ export function listInputFiles(source: string, { out, onNote }: ListInputFilesIn
   const files = paths.filter((path) => !statOf(path)?.isDirectory() && !isResult(path)).sort(compare);
   if (files.length === 0) refuse(`There is no file ${found === undefined ? '' : 'in '}${source}.`);
 
-  const others = files.filter((path) => formatOf(path) === undefined);
-  if (found === undefined || others.length === 0 || others.length === files.length) return files;
+  return found === undefined ? files : chooseFromFolder(source, files, onNote);
+}
 
-  const more = others.length > namedMax ? `, and ${others.length - namedMax} more` : '';
-  onNote(
-    `These files are no tables and no JSON, so they are left out: ${others.slice(0, namedMax).join(', ')}${more}.`,
-  );
-  return files.filter((path) => formatOf(path) !== undefined);
+function chooseFromFolder(folder: string, files: readonly string[], onNote: DatasetInit['onNote']) {
+  const dataFiles = files.filter((path) => formatOf(path) !== undefined);
+  const others = files.filter((path) => formatOf(path) === undefined);
+  if (dataFiles.length === 0) return files;
+
+  if (others.length > 0) {
+    const more = others.length > namedMax ? `, and ${others.length - namedMax} more` : '';
+    onNote(
+      `These files are no tables and no JSON, so they are left out: ${others.slice(0, namedMax).join(', ')}${more}.`,
+    );
+  }
+
+  const groups = [...Map.groupBy(dataFiles, formatOf).values()].sort((a, b) => b.length - a.length);
+  if (groups.length > 1) {
+    const endingOf = ([first]: readonly string[]) => extname(first!);
+    const counts = groups.map((group) => `${group.length} ${endingOf(group)}`).join(', ');
+    const pattern = join(folder, '**', `*${endingOf(groups[0]!)}`);
+    onNote(
+      `${folder} has several formats, and all are read: ${counts}. To read one, name "${pattern}" instead.`,
+    );
+  }
+  return dataFiles;
 }

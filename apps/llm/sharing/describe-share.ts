@@ -12,7 +12,7 @@ export function describeModelShare({ models, audience, budget }: ModelServer): s
   const limits = listLimits(budget).map(describeLimit).join(', ');
   const lacksCachePrice = models.some(({ price }) => price && price.in > 0 && price.cacheRead === undefined);
   const cache = lacksCachePrice ? '; cached input costs the full price (see --price)' : '';
-  return `${countOf(models.length, 'model')} (${names}) ${describeAudience(audience)}; ${limits === '' ? 'no budget' : `budget: ${limits}`}${cache}`;
+  return `${countOf(models.length, 'model')} (${names}) ${describeAudience(audience)}; ${limits === '' ? 'no spending limit' : `budget: ${limits}`}${cache}`;
 }
 
 /** Describes the terms that the owner of a provider's key agrees to. */
