@@ -112,6 +112,14 @@ export async function testMesh(...given: unknown[]): Promise<unknown> {
     roundTripMs: count,
     index: z.enum(testIndexes).optional(),
   });
+  return runTestMesh(init, async (mesh) => test(mesh));
+}
+
+/** @internal Like `testMesh`, for a test that also looks into the simulated nodes. */
+export function runTestMesh<Value>(
+  init: TestMeshInit,
+  test: (mesh: TestMesh, virtual: VirtualWorld) => Promise<Value>,
+): Promise<Value> {
   const { nodes = 3, seed = 1, timeLimitMs = 600_000, llm } = init;
   const { roundTripMs, index, replay } = init;
   if (replay && init.llm) fail('testMesh takes either `llm` or `replay`.');
@@ -134,7 +142,7 @@ export async function testMesh(...given: unknown[]): Promise<unknown> {
       calls,
     );
     while (isAboutToSwitch(virtual.world, index)) await sleep(settleMs);
-    const value = await test(mesh);
+    const value = await test(mesh, virtual);
     for (const { index } of virtual.world.places) virtual.machines.thaw(index);
     await calls.finish();
     // The last claims and traces reach their handlers, which may fail.

@@ -1,11 +1,11 @@
-/** A job may fail only if work that it cannot repeat elsewhere has met a lasting fault. */
-import { agentCount, type Fault, type Step } from './draw-program.ts';
+/** No job fails in a gentle plan. If one machine is lost, only a job fails whose work has no substitute. */
+import type { Fault } from '../plans/plan.ts';
+import { agentCount, type Step } from '../plans/program.ts';
+import { findOnlyLostMachine, isGentle } from '../plans/severity.ts';
 import { type Action, chainOf, type Frame, type History, jobOf, pathOf } from './history.ts';
 
 /** A request ends so soon after its deadline. */
 const slackMs = 2_000;
-/** No work fails for a stall that is shorter than the time after which a machine counts as lost. */
-const shortStallMs = 15_000;
 
 export function checkFailures(history: History): void {
   for (const culprit of history.culprits) {
@@ -15,23 +15,24 @@ export function checkFailures(history: History): void {
 }
 
 function isExcused(history: History, culprit: Action): boolean {
-  const fault = history.hardFault;
-  if (fault === undefined) return false;
+  const { plan, disruptions } = history;
+  if (disruptions.length === 0) return false;
 
   // A broadcast is best effort.
   if (culprit.step.op === 'cast') return true;
-  if ((fault.kind === 'freeze' || fault.kind === 'cut') && fault.forMs <= shortStallMs) {
-    return hasOutlastedVote(history, culprit, fault);
-  }
+  if (isGentle(plan)) return disruptions.some((fault) => hasOutlastedVote(history, culprit, fault));
+
+  const lost = findOnlyLostMachine(plan);
+  if (lost === undefined) return true;
 
   const failed = history.actions.filter(
     (action) => jobOf(action) === jobOf(culprit) && (action.error || !action.endedAt),
   );
-  return failed.some((action) => hasNoSubstitute(history, action, fault));
+  return failed.some((action) => hasNoSubstitute(history, action, lost));
 }
 
 /** A vote has waited until its deadline for a voter whose only machine has stalled for as long. */
-function hasOutlastedVote({ program }: History, vote: Action, { target, forMs }: Fault): boolean {
+function hasOutlastedVote({ program }: History, vote: Action, { node: target, forMs }: Fault): boolean {
   const { step, error, startedAt, endedAt, ballotsMs = Infinity } = vote;
   if (forMs < ballotsMs || endedAt! - startedAt < ballotsMs) return false;
 
@@ -42,7 +43,7 @@ function hasOutlastedVote({ program }: History, vote: Action, { target, forMs }:
 function hasNoSubstitute(
   { program, orders }: History,
   { id, step, frame }: Action,
-  { target }: Fault,
+  target: number,
 ): boolean {
   const machinesOf = (at: number) => [program.agents[at % agentCount]!.nodes].flat();
   const isHit = (at: number) => machinesOf(at).includes(target);

@@ -1,7 +1,8 @@
 /** Checks a run against the promises of docs/reference/calls.md. Each exception here is one of that page. */
 import { checkFailures } from './check-failures.ts';
 import { checkRequests } from './check-requests.ts';
-import type { Step } from './draw-program.ts';
+import { type Fault, isOneOf } from '../plans/plan.ts';
+import type { Step } from '../plans/program.ts';
 import { type Action, chainOf, drawnAgentOf, type History, pathOf } from './history.ts';
 
 /** The time for a cancellation, a reply or an error to travel through all levels. */
@@ -24,14 +25,14 @@ export function checkHistory(history: History): void {
 
 /** Work with side effects runs at most once, or its requester learns otherwise. */
 function checkRepeats(history: History): void {
-  const { orders, warnings, hardFault } = history;
+  const { orders, warnings, disruptions } = history;
 
   for (const [id, { action, runs }] of orders) {
     if (runs.filter(({ kind }) => kind === 'act' || kind === 'flow').length < 2) continue;
 
     const isWarned = warnings.some((text) => text.includes(`"${action.id}"`));
     // The step that a durable run has in flight repeats after a crash.
-    const isResumed = hardFault !== undefined && chainOf(action).some(({ frame }) => frame.kind === 'keep');
+    const isResumed = disruptions.length > 0 && chainOf(action).some(({ frame }) => frame.kind === 'keep');
     const isReported =
       action.step.op === 'team' && (isWarned || action.error !== undefined || !action.endedAt);
     if (!isReported && !isResumed) history.breach(`runs twice: ${action.step.op}`, `${pathOf(action)} ${id}`);
@@ -43,8 +44,9 @@ function checkDeadline(history: History, action: Action): void {
   if (action.wasStopped ?? frame.self.signal.aborted) return;
 
   // A step of a durable run ends only when the keepers have it.
-  const { kind, forMs = 0 } = history.hardFault ?? {};
-  const frozenMs = kind === 'freeze' || (kind === 'cut' && frame.kind === 'keep') ? forMs : 0;
+  const frozenMs = sumLengths(
+    history.disruptions.filter((fault) => frame.kind === 'keep' || isOneOf(['freeze', 'clock'], fault)),
+  );
   const lateMs = (endedAt ?? performance.now()) - startedAt - limitMs;
   // A suspended attempt never continues.
   if (endedAt === undefined && (frame.kind === 'keep' || action.parent?.mayLoseRequest)) return;
@@ -55,6 +57,9 @@ function checkDeadline(history: History, action: Action): void {
     history.breach(`late: ${step.op}`, `${pathOf(action)} by ${lateMs} ms`);
   }
 }
+
+const sumLengths = (faults: readonly Fault[]) =>
+  faults.reduce((sum, { forMs, amountMs = 0 }) => sum + forMs + Math.abs(amountMs), 0);
 
 /** A default deadline waits for a question, and for a suspended run. */
 const waitsLong = ({ op, of = [] }: Step): boolean => op === 'ask' || op === 'wait' || of.some(waitsLong);
@@ -75,20 +80,20 @@ function hasAwaitedPlace({ actions }: History, { frame, endedAt }: Action): bool
 /** Work ends with the request that has caused it. */
 function checkOrphan(history: History, action: Action): void {
   const { idleAt = 0, step } = action;
-  const { hardFault } = history;
+  const { disruptions } = history;
   // A handler that has waited for its place learns of the cancellation as it begins this step.
   if (action.error !== undefined && idleAt === action.startedAt) return;
 
   const chain = chainOf(action);
   const keyedCount = chain.filter(({ frame }) => frame.kind === 'keep').length;
-  const allowedMs = slackMs + keyedCount * renewalMs + (hardFault?.forMs ?? 0);
+  const allowedMs = slackMs + keyedCount * renewalMs + sumLengths(disruptions);
   const at = chain.findIndex((action) => action.step.of && action.endedAt! + allowedMs < idleAt);
   if (at < 0) return;
 
   const isBesideFailure = chain.some((action) => action.step.op === 'par' && action.error !== undefined);
   const isUnwantedReply = chain.some(({ frame }) => ['bid', 'ballot', 'offer'].includes(frame.kind));
   const hasLostRequester =
-    hardFault && chain.some((action) => action.wasStopped || action.frame.kind === 'keep');
+    disruptions.length > 0 && chain.some((action) => action.wasStopped || action.frame.kind === 'keep');
   if (isBesideFailure || hasLostRequester || (isUnwantedReply && step.op !== 'llm')) return;
 
   // An unwanted reply is cancelled when it first waits for an LLM, and a call with a key learns of that at its renewal.
@@ -122,7 +127,7 @@ function checkBudget(history: History, action: Action): void {
       0,
       chain.findIndex(({ id }) => id === action.id),
     );
-    const isOrphan = history.hardFault !== undefined || hasMoved || action.endedAt! < spender.idleAt!;
+    const isOrphan = history.disruptions.length > 0 || hasMoved || action.endedAt! < spender.idleAt!;
     return isOrphan && below.some(({ step }) => step.op === 'keyed');
   }
   // A replacement of a lost winner starts afresh, and so has a budget of its own.

@@ -1,9 +1,9 @@
 /** Runs an agent of the interpreter as a thin agent, so that only frames of `amp.v1.thin` pass. */
 import { type AgentDefinition, AmpError, type Self } from 'ampmesh/client';
-import { sleep } from '../../../../client/connection/index.ts';
-import type { NodeAddress } from '../../../../client.ts';
-import { joinInProgram } from '../../thin/in-program.ts';
-import { type Frame, type HandlerContext, NodeError, type ThinHandlers } from '../../thin/thin-client.ts';
+import { sleep } from '../../../client/connection/index.ts';
+import type { NodeAddress } from '../../../client.ts';
+import { joinInProgram } from '../../client/thin/in-program.ts';
+import { type Frame, type HandlerContext, NodeError, type ThinHandlers } from '../../client/thin/thin-client.ts';
 
 type Answer = (request: { prompt: string; signal: AbortSignal }) => Promise<{ tokens: number }>;
 
@@ -130,5 +130,5 @@ export async function startThin(node: NodeAddress, definition: AgentDefinition, 
   const client = joinInProgram(node, { name, concurrency, budget, skills, handlers: replyNames }, handlers);
   const { did } = await client.welcome.promise;
   await sleep(settleMs);
-  return [{ did: String(did), frames: client.frames }];
+  return { did: String(did), frames: client.frames };
 }

@@ -1,9 +1,9 @@
 /** The steps of a drawn program that use its job's user and listener, and the queues and locks that jobs share. */
 import { AmpError, defineSkill, type UserQuestion } from 'ampmesh/client';
-import { sleep, within } from '../../../../client/connection/index.ts';
-import type { RequestOptions } from '../../../../client/define/request/types.ts';
+import { sleep, within } from '../../../client/connection/index.ts';
+import type { RequestOptions } from '../../../client/define/request/types.ts';
 
-import { openQueue } from '../../requests/rig.ts';
+import { openQueue } from '../../client/requests/rig.ts';
 import { type Action, drawnAgentOf, type History, jobOf } from './history.ts';
 
 export const who = { name: 'who', description: 'Names the user', llm: 'hide', idempotent: true } as const;

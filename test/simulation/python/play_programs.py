@@ -1,4 +1,4 @@
-"""Plays the drawn programs of the file `ROWS` with Python agents, under pytest. `play-program.ts` is its twin."""
+"""Plays the drawn programs of the file `ROWS` with Python agents, under pytest. `start-program.ts` is its twin."""
 
 import asyncio
 import json
@@ -58,10 +58,9 @@ class Player:
     async def _start(self, at: int) -> None:
         if isinstance(nodes := self.history.program["agents"][at]["nodes"], int):
             self._running[at] = agent = self._interpreter.define(at)
-            await self._mesh.start_on(nodes + 1, agent)
+            await self._mesh.start_on(nodes, agent)
         else:
-            replicas = [one + 1 for one in nodes]
-            self._running[at] = await self._mesh.deploy(lambda: self._interpreter.define(at), replicas=replicas)
+            self._running[at] = await self._mesh.deploy(lambda: self._interpreter.define(at), replicas=nodes)
 
     async def _run_job(self, job: dict[str, Any]) -> None:
         await asyncio.sleep(job["atMs"] / 1000)
@@ -73,12 +72,13 @@ class Player:
             self.history.culprits.append(error.culprit)
 
     async def _inject(self, fault: dict[str, Any]) -> None:
-        mesh, kind, target = self._mesh, fault["kind"], fault["target"]
+        mesh, kind, node = self._mesh, fault["kind"], fault["node"]
         await asyncio.sleep(fault["atMs"] / 1000)
-        if kind == "upgrade" and isinstance(deployment := self._running[target], Deployment):
+        if kind == "upgrade":
+            target = int(fault["agent"][1:])
+            assert isinstance(deployment := self._running[target], Deployment)
             return await deployment.upgrade(lambda: self._interpreter.define(target))
 
-        node = target + 1
         others = [one for one in range(NODE_COUNT) if one != node]
         beginning = mesh.cut([node], others) if kind == "cut" else getattr(mesh, kind)(node)
         await asyncio.gather(beginning, asyncio.sleep(fault["forMs"] / 1000))
@@ -94,7 +94,7 @@ class Player:
         ]
         for end in await asyncio.gather(*probes, return_exceptions=True):
             if isinstance(end, Exception):
-                self.history.breach("a place stays taken", end)
+                self.history.breach("a slot stays taken", end)
 
     async def check_effects(self) -> None:
         """Whatever was confirmed has taken effect, and no call with a key twice."""

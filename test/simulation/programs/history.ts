@@ -1,6 +1,8 @@
 /** What happened in one run of a drawn program. */
 import type { Self, SkillWork, Usage } from 'ampmesh/client';
-import type { DrawnAgent, Fault, Program, Step } from './draw-program.ts';
+import type { Fault, Plan } from '../plans/plan.ts';
+import type { DrawnAgent, Program, Step } from '../plans/program.ts';
+import { listDisruptions } from '../plans/severity.ts';
 
 /** One run of a handler, or of a job of the test's user. */
 export interface Frame {
@@ -58,6 +60,7 @@ export interface Order {
 }
 
 export class History {
+  readonly plan: Plan;
   readonly program: Program;
   readonly actions: Action[] = [];
   readonly orders = new Map<string, Order>();
@@ -67,19 +70,16 @@ export class History {
   readonly heard: { readonly job: string; readonly text: string }[] = [];
   readonly warnings: string[] = [];
   readonly messages = new Set<string>();
-  /** By kind: the first example. */
-  readonly breaches = new Map<string, string>();
-  /** The fault that is no upgrade, if there is one. */
-  readonly hardFault: Fault | undefined;
+  /** The faults apart from upgrades. */
+  readonly disruptions: readonly Fault[];
+  readonly breach: (rule: string, detail: unknown) => void;
   gapCount = 0;
 
-  constructor(program: Program) {
-    this.program = program;
-    this.hardFault = program.faults.find(({ kind }) => kind !== 'upgrade');
-  }
-
-  breach(kind: string, detail: unknown): void {
-    if (!this.breaches.has(kind)) this.breaches.set(kind, String(detail));
+  constructor(plan: Plan, breach: History['breach']) {
+    this.plan = plan;
+    this.program = plan.program!;
+    this.disruptions = listDisruptions(plan);
+    this.breach = breach;
   }
 }
 

@@ -1,7 +1,7 @@
 /** Turns what `history.py` has written into a `History`, so that one oracle judges both clients. */
 import type { Self } from 'ampmesh/client';
-import type { Program } from './draw-program.ts';
-import { type Action, type Frame, History } from './history.ts';
+import type { Plan } from '../plans/plan.ts';
+import { type Action, type Frame, History } from '../programs/history.ts';
 
 export interface WrittenHistory {
   readonly lives: readonly { readonly name: string; readonly isStopped: boolean }[];
@@ -21,9 +21,9 @@ export interface WrittenHistory {
   readonly breaches: Readonly<Record<string, string>>;
 }
 
-export function readHistory(program: Program, given: WrittenHistory): History {
+export function readHistory(plan: Plan, given: WrittenHistory, breach: History['breach']): History {
   const written: WrittenHistory = JSON.parse(JSON.stringify(given), (_, value) => value ?? undefined);
-  const history = new History(program);
+  const history = new History(plan, breach);
   const { actions } = history;
 
   const selves = written.lives.map(

@@ -9,9 +9,9 @@ import {
   type SkillWork,
   type Usage,
 } from 'ampmesh/client';
-import { sleep } from '../../../../client/connection/index.ts';
-import { fieldsOf } from '../../../../protocol/fields-of.ts';
-import { agentCount, evaluate, type Step } from './draw-program.ts';
+import { sleep } from '../../../client/connection/index.ts';
+import { fieldsOf } from '../../../protocol/fields-of.ts';
+import { agentCount, evaluate, type Step } from '../plans/program.ts';
 import { type Action, chainOf, drawnAgentOf, type Frame, type History, pathOf } from './history.ts';
 import { RequestSteps } from './request-steps.ts';
 
@@ -357,7 +357,7 @@ export class Interpreter {
     this.#verdictCounts.set(action.id + key, count);
     if (
       count > this.#history.orders.get(action.id + key)!.runs.length &&
-      !this.#history.program.faults.length
+      !this.#history.plan.faults.length
     ) {
       this.#history.breach('a result is checked twice', pathOf(action));
     }
