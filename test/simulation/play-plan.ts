@@ -1,5 +1,6 @@
 /** Plays one plan: starts its agents, runs its work beside its faults, heals the mesh, and checks the guarantees. */
-import { connectAgent, createAgentKey } from 'ampmesh/client';
+import { type Agent, createAgentKey, defineAgent, startAgents } from 'ampmesh/client';
+import type { TestMesh } from 'ampmesh/testing';
 import { within } from '../../client/connection/index.ts';
 import { fieldsOf } from '../../protocol/fields-of.ts';
 import { runTestMesh } from '../../testing/test-mesh.ts';
@@ -22,6 +23,8 @@ export type Breaches = ReadonlyMap<string, string>;
 
 /** Longer than the default deadlines of nested work together. */
 const phaseMsMax = 1_300_000;
+/** Several times as many as the largest plan needs. */
+const eventsMax = 300_000;
 
 /** @param trace gets what happens, line by line */
 export async function playPlan(plan: Plan, trace?: (line: string) => void): Promise<Breaches> {
@@ -48,11 +51,15 @@ export async function playPlan(plan: Plan, trace?: (line: string) => void): Prom
   // The run ends by throwing, because the test mesh would report the errors that the plan has caused.
   await runTestMesh(init, async (mesh, virtual) => {
     timeline = mesh.timeline;
-    const key = await createAgentKey();
-    const owner = await connectAgent({ nodes: mesh.addresses, name: 'owner', key, reconnectMs: Infinity });
+    setInterval(() => {
+      if (virtual.world.kernel.eventCount > eventsMax) virtual.abort(new Error('The mesh does not come to rest.'));
+    }, 1_000);
+
+    const owner = await startOwner(mesh);
     const supervisor = new Supervisor(mesh, virtual);
 
     await play({ plan, mesh, virtual, supervisor, provider, owner, faults: [], runIds: [], breach, note }, warnings);
+    note(`OVER after ${virtual.world.kernel.eventCount} events`);
     throw over;
   }).catch((error: unknown) => error === over || breach('the run ends with an error', fieldsOf(error).stack));
 
@@ -63,6 +70,13 @@ export async function playPlan(plan: Plan, trace?: (line: string) => void): Prom
     for (const line of inOrder) trace(line);
   }
   return breaches;
+}
+
+/** Unlike an agent of the lower layer, a defined one declines a broadcast, which would otherwise wait for it. */
+async function startOwner({ addresses }: TestMesh): Promise<Agent> {
+  const connect = async () => ({ nodes: addresses, key: await createAgentKey(), reconnectMs: Infinity });
+  const [owner] = await startAgents([defineAgent({ name: 'owner' })], { connect });
+  return owner!.agent;
 }
 
 async function play(simulation: Simulation, warnings: string[]): Promise<void> {

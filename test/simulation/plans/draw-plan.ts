@@ -74,9 +74,11 @@ function drawWorkloads(random: RandomStream, usable: readonly number[]) {
 
   const main = random.pick(['program', 'program', 'program', 'batch', 'batch', 'batch', 'workflow', 'durableRuns']);
   const has = (name: string, share = 0.12) => name === main || random.chance(share);
-  const program = has('program', 0.05) ? drawCalledProgram(random, place) : undefined;
   const batch = has('batch') ? drawBatch(random, place()) : undefined;
   const workflow = has('workflow') ? drawWorkflow(random, place()) : undefined;
+  const drawn = has('program', 0.05) ? drawCalledProgram(random, place) : undefined;
+  // A runner does not decline a broadcast, which then outlasts the vote or the bid that waits for it.
+  const program = (batch || workflow) && JSON.stringify(drawn)?.includes('"cast"') ? undefined : drawn;
 
   // A program needs the script, which knows each of its steps.
   const hasModel = !program && (batch || workflow) && random.chance(0.6);

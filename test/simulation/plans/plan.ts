@@ -81,7 +81,7 @@ export interface PlannedInput {
 export interface WorkflowPlan {
   readonly nodes: Placement;
   readonly atMs: number;
-  /** An `ask` step has an effect and an undo, and a `call` step is read-only. */
+  /** Each has an effect. An `ask` step also has an undo. */
   readonly steps: readonly {
     readonly kind: 'ask' | 'call';
     readonly after: readonly number[];

@@ -6,7 +6,6 @@ import { scriptedTokens } from '../provider.ts';
 import { areSpared, type Simulation, type Workload } from '../simulation.ts';
 
 const book = defineSkill({ name: 'book', description: 'Books flights' });
-const quote = defineSkill({ name: 'quote', description: 'Quotes a price for tea', readOnly: true });
 
 /** No plan needs more. */
 const enoughTokens = 1_000_000;
@@ -31,7 +30,7 @@ export async function startWorkflow(simulation: Simulation, plan: WorkflowPlan):
     return `at ${position}`;
   }
 
-  const agency = defineAgent({ name: 'agency', skills: [book.handle(handle), quote.handle(handle)] });
+  const agency = defineAgent({ name: 'agency', skills: [book.handle(handle)] });
   await simulation.supervisor.start(plan.nodes, agency);
 
   return {
@@ -63,7 +62,7 @@ function writeFlow({ steps, budgetTokens }: WorkflowPlan): WrittenFlow {
     const task =
       kind === 'ask'
         ? { ask: `do ${at}`, who: book.description, undo: `undo ${at}`, with: [] }
-        : { call: quote.name, input: `do ${at}` };
+        : { call: book.name, input: `do ${at}` };
     return [`s${at}`, { ...task, after: after.map((earlier) => `s${earlier}`) }];
   });
   return { steps: Object.fromEntries(written), ...(budgetTokens && { rules: { budget: { tokens: budgetTokens } } }) };
