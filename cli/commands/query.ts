@@ -29,7 +29,7 @@ const examples = `Examples:
   ampmesh query --whole "SELECT country, median(bytes) FROM requests JOIN customers ON username = login GROUP BY ALL"
   ampmesh query "SELECT count(*) FROM lines"    one result for each source
 
-It exits with 1 if a machine, a file or a part of the result is missing. See docs/query.md.
+It exits with 1 if a machine, a file or a part of the result is missing. See docs/sources.md#query-all-machines.
 `;
 
 export function addQueryCommand(program: Command): void {
@@ -62,7 +62,8 @@ export function addQueryCommand(program: Command): void {
 async function query(words: readonly string[], flags: QueryFlags): Promise<void> {
   const { whole, explain, merge, contains } = flags;
   if (words.length === 0) {
-    if ((whole ?? explain ?? merge ?? contains ?? flags.csv) !== undefined) {
+    const hasQueryFlags = (whole ?? explain ?? merge ?? contains ?? flags.csv) !== undefined;
+    if (hasQueryFlags) {
       throw new AmpError('AMP-1502', '--whole, --explain, --merge, --contains and --csv need a query.');
     }
     const catalogue = await runOperation(flags, 'catalogue', readScope(flags));

@@ -339,7 +339,7 @@ async function listTasks({ agent, queue, flags }: Asked): Promise<void> {
   if (flags.errors === true && flags.json !== true) printErrors(tasks);
   else printTasks(await labelByValues(queue, tasks), flags);
   if (isStateQueue(queue.name) && flags.operator !== true && flags.json !== true) {
-    note('Add --operator to list the calls of all callers, including those of "tools call".');
+    note('Add --operator to list the calls of all callers, including those of "ampmesh call".');
   }
 }
 
@@ -400,7 +400,9 @@ async function changeTasks(
   change: Queue['retry'],
   state: 'dead' | 'failed' = 'dead',
 ): Promise<void> {
-  if ((id === '') !== (flags.dead === true)) {
+  const namesTask = id !== '';
+  const wantsAllDead = flags.dead === true;
+  if (namesTask === wantsAllDead) {
     throw new AmpError('AMP-1502', 'Name one task, or use --dead for all dead letters.');
   }
   const ids = id === '' ? await Array.fromAsync(listInState(queue, state), (task) => task.id) : [id];

@@ -148,11 +148,8 @@ export async function searchDocuments(
           placement: placements.get(owner),
         });
   };
-  const isAll =
-    init.all === true ||
-    isLabelled(init) ||
-    (init.owners ?? init.among ?? init.about) !== undefined ||
-    Object.keys(filter).length > 0;
+  const hasChosenOwners = (init.owners ?? init.among ?? init.about) !== undefined;
+  const isAll = init.all === true || isLabelled(init) || hasChosenOwners || Object.keys(filter).length > 0;
   const candidates = init.all === true ? searchable : searchable.slice(0, askedMax);
   const replies = new Map<Did, OwnerReply | string>();
   const isNamed = findTitlesIn(text);
@@ -171,7 +168,9 @@ export async function searchDocuments(
   const refused: Did[] = [];
   for (const owner of owners) {
     const reply = replies.get(owner.agent);
-    if (typeof reply === 'string' ? await excludesRequester(agent, owner, delegation) : reply?.isRefused) {
+    const isRefused =
+      typeof reply === 'string' ? await excludesRequester(agent, owner, delegation) : reply?.isRefused;
+    if (isRefused) {
       refused.push(owner.agent);
     }
   }
@@ -299,7 +298,8 @@ function listOffline(sources: readonly ListedSource[]): SearchResult['unanswered
 
 /** A summary says nothing about an owner's records. */
 function chooseFirstRound(owners: readonly Owner[], wantsRecords: boolean): readonly Owner[] {
-  const isKnown = (owner: Owner) => owner.hasSummary && !(wantsRecords && owner.hasRecords);
+  const hasWantedRecords = (owner: Owner) => wantsRecords && owner.hasRecords;
+  const isKnown = (owner: Owner) => owner.hasSummary && !hasWantedRecords(owner);
   const similarityMin = Math.min(promising.similarity, promising.shareOfBest * (owners[0]?.similarity ?? 0));
   return [
     ...owners.filter((owner) => isKnown(owner) && owner.similarity >= similarityMin).slice(0, firstRoundMax),

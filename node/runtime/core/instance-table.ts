@@ -112,7 +112,8 @@ export class InstanceTable {
 
     const issuer = digestIssuer(instance.issuer);
     const hasEnded = !issuers.includes(issuer);
-    if (hasEnded && !(mayHaveEnded && grant.issuers.includes(issuer))) return false;
+    const isExcused = () => mayHaveEnded && grant.issuers.includes(issuer);
+    if (hasEnded && !isExcused()) return false;
 
     const identity = deriveIdentity(grant, instance.name);
     const isNews = this.identityOf(agent) !== identity;
@@ -135,7 +136,8 @@ export class InstanceTable {
     const scope = scopeOf(grant);
     const atMs = this.#parts.clock.nowMs();
     const known = this.#grants.get(scope);
-    const { serial, issuers } = known !== undefined && known.serial >= grant.serial ? known : grant;
+    const latestGrant = known !== undefined && known.serial >= grant.serial ? known : grant;
+    const { serial, issuers } = latestGrant;
     const newest = { serial, issuers, atMs };
     this.#save(buckets.grants, this.#grants, scope, newest);
     if (known === undefined || known.serial === serial) return newest;

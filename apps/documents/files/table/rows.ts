@@ -61,7 +61,9 @@ export function keepRows(records: readonly Row[], init: RowsInit): Rows {
       break;
     }
     // In a single column of numbers or dates, a blank line is a missing value.
-    if (width > 1 ? record.every(isMissing) : frame.kinds[0] === 'text' && countFilled(record) === 0) {
+    const isBlankRow =
+      width > 1 ? record.every(isMissing) : frame.kinds[0] === 'text' && countFilled(record) === 0;
+    if (isBlankRow) {
       odd.blank += 1;
       continue;
     }
@@ -135,10 +137,11 @@ function endOfRows(
     hasQuantity(records[at]!, kinds) &&
     hasQuantity(records[at - 1] ?? [], kinds) &&
     isNote(records[first]!, width);
+  const isFootnote = (at: number) => isNote(records[at]!, width) && !isData(at);
   while (
     start > first &&
     end - start < belowMax &&
-    ((isNote(records[start - 1]!, width) && !isData(start - 1)) || isBalance(records[start - 1]!))
+    (isFootnote(start - 1) || isBalance(records[start - 1]!))
   ) {
     start -= 1;
   }
@@ -155,12 +158,8 @@ function endOfRows(
   // Footnotes follow a separator line, or have fewer cells than the data rows.
   const isApart = start > first && records.slice(start, end).some(isRule);
   const below = records.slice(start, end).filter((record) => !isRule(record));
-  if (
-    below.length === 0 ||
-    !(isApart || below.every((record) => record.length < width || isBalance(record)))
-  ) {
-    return end;
-  }
+  const areFooters = () => isApart || below.every((record) => record.length < width || isBalance(record));
+  if (below.length === 0 || !areFooters()) return end;
   notes.push(`${countOf(below.length, 'line')} below the table left out.`);
   // In a table of texts, nothing tells a footnote from a row.
   const isText = kinds.every((kind) => kind === 'text');
@@ -192,6 +191,8 @@ function isNote(record: readonly string[], width: number): boolean {
   const filled = countFilled(record);
   if (width < 2 || isRule(record)) return width > 1;
   const text = record.find((cell) => cell.trim() !== '')!;
+  // A note begins with a footnote mark, a fence or a label such as `Source:`, or is a single cell of several
+  // words.
   return (
     /^\s*(?:[*†‡]|```|\p{L}[\p{L}\s]{1,20}:)/u.test(text) ||
     (filled === 1 && /\p{L}.*[\s:]|\d\s+\p{L}/u.test(text))

@@ -197,10 +197,8 @@ export async function readContent(
   if (/^(pdf|docx|xlsx|pptx|od[tsp]|zip|epub)$/.test(extension)) {
     throw new Unreadable('is damaged: its content does not match its name');
   }
-  if (
-    extension === 'mbox' ||
-    (extension !== 'eml' && /^From \S+ [^\n]*\d\d:\d\d[^\n]*\n[\w-]+:/.test(head))
-  ) {
+  const beginsLikeMailbox = () => /^From \S+ [^\n]*\d\d:\d\d[^\n]*\n[\w-]+:/.test(head);
+  if (extension === 'mbox' || (extension !== 'eml' && beginsLikeMailbox())) {
     return (await import('./read-mail.ts')).readMbox(bytes);
   }
   if (/^(eml|mht(ml)?)$/.test(extension) || isMail(extension, head)) {
@@ -229,6 +227,7 @@ export async function readContent(
 
 /** A page that is not in Unicode usually names its encoding, which is surer than a guess. */
 function decodeDeclared(head: string, bytes: Buffer): string | undefined {
+  // Captures the name in `<meta charset="windows-1252">`, unless it is a form of UTF.
   const name = /<meta[^<>]*charset=["']?((?!utf)[\w-]+)/i.exec(head)?.[1];
   return name !== undefined && !isUtf8(bytes) && iconv.encodingExists(name)
     ? iconv.decode(bytes, name.replace(/^iso-8859-1$/i, 'cp1252'))

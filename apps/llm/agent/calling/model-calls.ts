@@ -109,7 +109,8 @@ export function createModelCalls(parts: ModelCallsComponents): ModelCalls {
       }
     }
     // If any model failed with a temporary error, throw that one, so that the caller retries.
-    throw errors.find((error) => !(error instanceof AmpError && error.facts.isFinal)) ?? errors[0];
+    const isFinal = (error: unknown) => error instanceof AmpError && error.facts.isFinal;
+    throw errors.find((error) => !isFinal(error)) ?? errors[0];
   }
 
   /** Fits the prompt to the server's real window, and shortens it further if the server still cuts it. */
@@ -129,9 +130,8 @@ export function createModelCalls(parts: ModelCallsComponents): ModelCalls {
         const answer = await callOne({ ...model, window }, wanted, callContext);
         return attempt === 1 ? answer : { ...answer, isShortened: true };
       } catch (error) {
-        if (!(error instanceof AmpError && error.facts.isPromptCut) || attempt === fitAttemptsMax) {
-          throw error;
-        }
+        const isPromptCut = error instanceof AmpError && error.facts.isPromptCut;
+        if (!isPromptCut || attempt === fitAttemptsMax) throw error;
         parts.onProblem(`sends a shorter prompt: ${error.what}`);
         window = Math.floor(Math.min(window, whole / promptShare) * shrinkFactor);
       }
@@ -176,6 +176,7 @@ export function createModelCalls(parts: ModelCallsComponents): ModelCalls {
     let streamed = '';
     let answer: ModelAnswer | undefined;
     let isFailed = true;
+    let hasBillGap = false;
     let cause: FailureCause | undefined;
     try {
       wanted.onStart?.();
@@ -196,11 +197,13 @@ export function createModelCalls(parts: ModelCallsComponents): ModelCalls {
           wanted.onText?.(piece);
         },
       });
+      hasBillGap = answer.hasBillGap === true;
       checkAnswer(answer, wanted);
       isFailed = false;
       if (answer.writtenBy !== undefined) callContext.onSharedModel?.(answer.writtenBy);
       return { ...answer, canGoOn: (limit.answerTokensMax ?? model.maxTokens) === undefined };
     } catch (error) {
+      hasBillGap ||= error instanceof AmpError && error.facts.hasBillGap === true;
       const shortfall = error instanceof AmpError && error.facts.isOverGrant === true && fallShort();
       if (shortfall) throw shortfall;
 
@@ -221,6 +224,7 @@ export function createModelCalls(parts: ModelCallsComponents): ModelCalls {
         callContext,
       );
       endCall?.();
+      if (hasBillGap) callContext.thought?.spend({}, { isPartial: true });
       if (answer !== undefined) callContext.thought?.spend({ calls: 1, ...used });
       else if (signal.aborted || streamed !== '') callContext.thought?.spend({ calls: 1 });
       else callContext.thought?.withdraw(cause);

@@ -81,11 +81,10 @@ function listForms(node: Syntax): Form[] {
 }
 
 function isConstant(root: Syntax): boolean {
-  return listAll(root).every(
-    (node) =>
-      [undefined, 'CONSTANT', 'CAST'].includes(node.class) ||
-      (node.class === 'FUNCTION' && !node.schema && arithmetic.test(node.function_name!)),
-  );
+  return listAll(root).every((node) => {
+    const isArithmetic = node.class === 'FUNCTION' && !node.schema && arithmetic.test(node.function_name!);
+    return [undefined, 'CONSTANT', 'CAST'].includes(node.class) || isArithmetic;
+  });
 }
 
 /** The constant in the column's type, if that changes nothing. */
@@ -106,9 +105,8 @@ async function readConstant(
   const text = String(value);
   // A text takes the type of what it is compared with, which in a list may be another constant.
   const isLiteral = textOf(node) !== undefined && (type === 'TIMESTAMP' || textOf(node) === text);
-  if (!isExact || !(isLiteral || family.types.test(String(ownType))) || !family.form.test(text)) {
-    return undefined;
-  }
+  const isOfFamily = () => isLiteral || family.types.test(String(ownType));
+  if (!isExact || !isOfFamily() || !family.form.test(text)) return undefined;
   // The server has the values before masking, so it could confirm a guessed credential.
   return hasMask(await maskCredentials(text)) ? undefined : text;
 }

@@ -83,13 +83,8 @@ export async function readLayers(
       bottom: Math.max(y1, y2),
     };
     const isField = annotation.subtype === 'Widget';
-    if (
-      (isField || annotation.subtype === 'FreeText') &&
-      at < annotationsMax &&
-      insertBesideLabel(upright, text, box)
-    ) {
-      continue;
-    }
+    const isFilledIn = isField || annotation.subtype === 'FreeText';
+    if (isFilledIn && at < annotationsMax && insertBesideLabel(upright, text, box)) continue;
     const label = isField ? `${annotation.alternativeText || annotation.fieldName}: ` : '';
     notes.push({ text: label + text, left: 0, right: 1, y: 100 * notes.length, size: 1, font: '' });
   }
