@@ -74,6 +74,8 @@ export class Tab implements AccountPool {
 
   judge(demand: CallDemand | undefined): ReturnType<AccountPool['judge']> {
     if (this.#lease === undefined) return 'open';
+    // The runner would answer `held` at once, again and again. The next ask learns that the account has closed.
+    if (this.#isClosed) return 'wait';
 
     const wanted = demand ?? this.usualCall;
     const needs = addSpending(this.account.uses, maxSpending(smallestCall, wanted ?? {}));

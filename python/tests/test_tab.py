@@ -22,3 +22,13 @@ async def test_the_last_tokens_do_not_end_the_calls() -> None:
         await asyncio.sleep(0)
         assert (tab.judge(demand), tab.ceiling["calls"]) == ("open", count)
         tab.account = Mock(uses={"calls": count, "tokens": 2_000, "cost": 0})
+
+
+@with_fake_clock
+async def test_a_closed_tab_asks_for_no_lease() -> None:
+    connection = Mock()
+    tab = Tab(connection, {"ceiling": {"calls": 0}}, Mock(), {})
+    tab.close()
+
+    assert tab.judge(None) == "wait"
+    connection.spawn.assert_not_called()

@@ -162,6 +162,7 @@ export function createVirtualNetwork(parts: VirtualNetworkComponents) {
       headers: { get: () => null },
       text: () => loop.settle(() => new TextDecoder().decode(bytes)),
       arrayBuffer: () => loop.settle(() => new Uint8Array(bytes).buffer),
+      bytes: () => loop.settle(() => new Uint8Array(bytes)),
     };
   }
 

@@ -62,6 +62,9 @@ class Tab:
         """Whether the ceiling is high enough for one more LLM call. If it is not, this raises it."""
         if self._lease is None:
             return "open"
+        # The runner would answer `held` at once, again and again. The next ask learns that the account has closed.
+        if self._is_closed:
+            return "wait"
 
         wanted = demand or self.usual_call or {}
         needs = {kind: used + max(SMALLEST_CALL[kind], wanted.get(kind, 0)) for kind, used in self.account.uses.items()}

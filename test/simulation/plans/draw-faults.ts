@@ -11,10 +11,12 @@ import {
   machineFaults,
   modelFaults,
   type Plan,
+  restartFaults,
 } from './plan.ts';
 import { endsNode, isGentle, shortRestartMs } from './severity.ts';
 
 const faultsMax = 5;
+const agentErrorMsMax = 60_000;
 const dayMs = 86_400_000;
 /** They lie around the times after which a worker, a connection, a machine and a caller count as lost. */
 const lengthsMs = [100, 1_500, 4_000, 8_000, 8_000, 18_000, 25_000, 45_000];
@@ -29,7 +31,10 @@ export function drawFaults(random: RandomStream, plan: Plan, staysGentle: boolea
     ...(deployed.length > 0 ? deploymentFaults : []),
     ...(plan.model ? modelFaults : []),
   ];
-  const kinds = random.shuffle(possible).slice(0, staysGentle ? 6 : 3);
+  // An agent that loses its node could move to one whose clock is too wrong for it.
+  const hasFarClock = plan.clocks.some(({ aheadMs }) => Math.abs(aheadMs) > agentErrorMsMax);
+  const fitting = possible.filter((kind) => !hasFarClock || !isOneOf(restartFaults, { kind }));
+  const kinds = random.shuffle(fitting).slice(0, staysGentle ? 6 : 3);
   const spanMs = random.pick([4_000, 8_000, 16_000]);
 
   function draw(): Fault {

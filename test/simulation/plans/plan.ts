@@ -26,6 +26,8 @@ export const workloadNames = ['program', 'batch', 'workflow', 'durableRuns', 'ta
 
 /** `kill` and `stop` end only the node. `blackout` crashes all machines, and `killAll` kills all nodes. */
 export const machineFaults = ['crash', 'kill', 'stop', 'freeze', 'disk', 'clock', 'blackout', 'killAll'] as const;
+/** A node also restarts when its clock is set back. */
+export const restartFaults = ['crash', 'kill', 'stop', 'blackout', 'killAll', 'clock'] as const;
 /** Each isolates one node. */
 export const linkFaults = ['cut', 'oneWay', 'split'] as const;
 export const deploymentFaults = ['upgrade', 'replicaCrash'] as const;

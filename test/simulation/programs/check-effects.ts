@@ -1,15 +1,13 @@
 /** Compares the states, claims, traces and messages in the healed mesh with the steps that a program has taken. */
 import type { TestMesh } from 'ampmesh/testing';
 import { sleep } from '../../../client/connection/index.ts';
-import { isOneOf } from '../plans/plan.ts';
+import { isOneOf, restartFaults } from '../plans/plan.ts';
 import type { Step } from '../plans/program.ts';
 import type { History } from './history.ts';
 import { skills } from './interpreter.ts';
 
 /** A publisher's node repeats its last number for two minutes, and a loss is reported within 15 s more. */
 const gapMsMax = 135_000;
-/** A node forgets those numbers when it restarts. */
-const restarts = ['crash', 'kill', 'stop', 'blackout', 'killAll', 'clock'] as const;
 
 /** Whatever was confirmed has taken effect, and nothing twice. */
 export async function checkEffects({ user }: TestMesh, history: History): Promise<void> {
@@ -37,7 +35,7 @@ export async function checkEffects({ user }: TestMesh, history: History): Promis
   if (countLost() > history.gapCount) await sleep(gapMsMax);
 
   const lostCount = countLost();
-  const hasCrashed = history.disruptions.some((fault) => isOneOf(restarts, fault));
+  const hasCrashed = history.disruptions.some((fault) => isOneOf(restartFaults, fault));
   if (lostCount > history.gapCount && !hasCrashed) history.breach('a silent gap', lostCount);
   if (history.gapCount > 0 && history.disruptions.length === 0) history.breach('a false gap', history.gapCount);
 }
