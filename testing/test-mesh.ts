@@ -26,7 +26,7 @@ import { deployReplicas, type TestDeployInit, type TestDeployment } from './test
 import type { TestFaults } from './test-faults.ts';
 import { type TestIndex, testIndexes } from './test-index.ts';
 import { type CallTracker, trackCalls } from './track-calls.ts';
-import { isAboutToSwitch, runVirtually, type VirtualWorld } from './virtual-world.ts';
+import { isAboutToSwitch, runVirtually, type VirtualWorld, type VirtualWorldInit } from './virtual-world.ts';
 
 export interface TestMeshInit {
   /** The number of nodes. @default 3 */
@@ -117,18 +117,18 @@ export async function testMesh(...given: unknown[]): Promise<unknown> {
 
 /** @internal Like `testMesh`, for a test that also looks into the simulated nodes. */
 export function runTestMesh<Value>(
-  init: TestMeshInit,
+  init: TestMeshInit & Pick<VirtualWorldInit, 'peers'>,
   test: (mesh: TestMesh, virtual: VirtualWorld) => Promise<Value>,
 ): Promise<Value> {
   const { nodes = 3, seed = 1, timeLimitMs = 600_000, llm } = init;
-  const { roundTripMs, index, replay } = init;
+  const { roundTripMs, index, replay, peers } = init;
   if (replay && init.llm) fail('testMesh takes either `llm` or `replay`.');
   const link =
     roundTripMs === undefined ? undefined : ({ latency: { kind: 'constant', ms: roundTripMs / 2 } } as const);
   const timeline: string[] = [];
   const onProblem = (node: number, problem: string) => timeline.push(toLine(`n${node}`, `warns: ${problem}`));
 
-  return runVirtually({ nodes, seed, timeLimitMs, link, index, onProblem }, async (virtual) => {
+  return runVirtually({ nodes, seed, timeLimitMs, link, index, peers, onProblem }, async (virtual) => {
     const running = new Map<string, RunningAgent>();
     const calls = trackCalls();
     const mesh = await openMesh(

@@ -46,11 +46,14 @@ export async function loadBatch(link: QueueLink, task: BatchTask, tally: BatchTa
   }
 
   const orphans = tally.listUnfinished().filter(([, { open }]) => open?.keeper === undefined);
+  // Only the lost runner knew what those calls have spent.
+  const unseen = { ...nothingSpent, byAgent: {}, unknown: [task.value.skill] };
   await Promise.all(
     orphans.map(async ([number, record]) => {
-      const ended = endOrphan(record, wish.round);
+      const ended = endOrphan({ ...record, bill: addBills(record.bill, unseen) }, wish.round);
       await storeRecord(link, task, number, ended);
       tally.set(number, ended);
+      tally.addBill(unseen);
     }),
   );
 

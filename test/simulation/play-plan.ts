@@ -5,7 +5,9 @@ import { within } from '../../client/connection/index.ts';
 import { fieldsOf } from '../../protocol/fields-of.ts';
 import { runTestMesh } from '../../testing/test-mesh.ts';
 import { probeHealedMesh, startCallers } from './callers.ts';
+import { checkMemory } from './check-memory.ts';
 import { injectFaults } from './inject-faults.ts';
+import { times } from './plans/draw-program.ts';
 import type { Plan } from './plans/plan.ts';
 import { startProgram } from './programs/start-program.ts';
 import { Provider } from './provider.ts';
@@ -44,7 +46,9 @@ export async function playPlan(plan: Plan, trace?: (line: string) => void): Prom
   process.on('unhandledRejection', onRejection);
 
   const { nodes, seed, model } = plan;
-  const init = { nodes, seed, timeLimitMs: 1e8, ...(!model && { llm: provider.answer.bind(provider) }) };
+  const skewsMs = times(nodes, (at) => plan.clocks.find(({ node }) => node === at)?.aheadMs ?? 0);
+  const script = model ? {} : { llm: provider.answer.bind(provider) };
+  const init = { nodes, seed, timeLimitMs: 1e8, peers: { skewsMs }, ...script };
   const over = new Error('The plan is over.');
   let timeline: readonly string[] = [];
 
@@ -53,7 +57,7 @@ export async function playPlan(plan: Plan, trace?: (line: string) => void): Prom
     timeline = mesh.timeline;
     setInterval(() => {
       if (virtual.world.kernel.eventCount > eventsMax) virtual.abort(new Error('The mesh does not come to rest.'));
-    }, 1_000);
+    }, 20_000);
 
     const owner = await startOwner(mesh);
     const supervisor = new Supervisor(mesh, virtual);
@@ -82,7 +86,6 @@ async function startOwner({ addresses }: TestMesh): Promise<Agent> {
 async function play(simulation: Simulation, warnings: string[]): Promise<void> {
   const { plan, mesh, provider, supervisor, note, breach } = simulation;
 
-  await Promise.all(plan.clocks.map(({ node, aheadMs }) => mesh.setClock(node, aheadMs)));
   const [workloads] = await Promise.all([
     startWorkloads(simulation, warnings),
     startCallers(simulation),
@@ -109,7 +112,7 @@ async function play(simulation: Simulation, warnings: string[]): Promise<void> {
   note('START');
   const [hasEnded, isHealed] = await Promise.all([finish('run'), within(disturb().then(() => true), phaseMsMax)]);
   if (!isHealed) return breach('a fault never ends', JSON.stringify(simulation.faults));
-  if (hasEnded) await finish('check');
+  if (hasEnded && (await finish('check')) && plan.checksMemory) await checkMemory(simulation);
 }
 
 async function startWorkloads(simulation: Simulation, warnings: string[]): Promise<Map<string, Workload>> {

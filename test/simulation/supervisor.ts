@@ -13,6 +13,8 @@ interface Supervised {
 }
 
 export class Supervisor {
+  /** By the signal of an agent: what the library has given to each run of its handlers. */
+  readonly handlers = new Map<AbortSignal, { readonly name: string; readonly works: WeakRef<object>[] }>();
   readonly #mesh: TestMesh;
   readonly #virtual: VirtualWorld;
   readonly #agents = new Map<string, Supervised>();
@@ -42,6 +44,14 @@ export class Supervisor {
   listRunning(name: string): readonly Self[] {
     const { deployment, self } = this.#agents.get(name)!;
     return deployment?.replicas ?? (self!.signal.aborted ? [] : [self!]);
+  }
+
+  countRunning(): number {
+    return [...this.#agents.keys()].flatMap((name) => this.listRunning(name)).length;
+  }
+
+  noteHandler({ signal, name }: Self, work: object): void {
+    this.handlers.getOrInsert(signal, { name, works: [] }).works.push(new WeakRef(work));
   }
 
   /** Runs code in the process of an agent without replicas. Resolves when the code or the agent has ended. */

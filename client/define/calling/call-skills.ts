@@ -7,7 +7,7 @@ import { fieldsOf } from '../../../protocol/fields-of.ts';
 import { thinkingMark } from '../../../protocol/models/thinking.ts';
 import { queueLimits } from '../../../protocol/queue/requests.ts';
 import { type CallRequest, failureOf, traceIdOf } from '../../calls/index.ts';
-import { type Agent, holdDeadline, namingClock, readCallerIdentity, within } from '../../connection/index.ts';
+import { type Agent, holdDeadline, namingClock, readCallerIdentity, unlessAborted, within } from '../../connection/index.ts';
 import { askingTimeoutMs, findPassFault, findUsersFrom, keyOfUser } from '../../request/index.ts';
 import { deadlineIn, signalIn } from '../../scope/index.ts';
 import { reportHired, reportLost, reportUnknown } from '../../thinking/index.ts';
@@ -412,10 +412,11 @@ function findNamedScope([replica]: readonly SkillReplica[], to: CallInit['to']):
 /** Waits for a lookup at the agent's node, which a call needs before it can start. */
 function beforeStart<Value>(
   { agent }: Caller,
-  { skill, endsAt = Infinity }: CallRequest,
+  { skill, endsAt = Infinity, signal }: CallRequest,
   lookup: Promise<Value>,
 ) {
-  return holdDeadline(agent, { what: skill, endsAt, outcome: 'not-started' }, lookup);
+  const wanted = signal ? unlessAborted(lookup, signal) : lookup;
+  return holdDeadline(agent, { what: skill, endsAt, outcome: 'not-started' }, wanted);
 }
 
 /** A quick lookup is not deducted, so that an error names the caller's own timeout. */

@@ -62,7 +62,7 @@ export function agreeOnCount(components: CountAgreementComponents, known: KnownD
     candidate: isTooLarge ? undefined : count,
     isValid: (value) => checkCount(core.keys, opened, value).ok,
     isUnwanted: (value) => omitsDecisiveBallot(known, value),
-    openedAtMs: opening.openedAt,
+    openedAtMs: known.toLocalTime(opening.openedAt),
     deadlineAtMs: isTooLarge ? Math.min(deadlineAtMs, core.clock.nowMs() + listenMs) : deadlineAtMs,
     onDecision: (agreed, file) => onEnd(known, { file, count: agreed.proposed.value as BallotCertificate }),
     onUndecided: (level, file) => onEnd(known, { file, level, isTooLarge }),

@@ -16,7 +16,6 @@ import {
 import { endsNode, isGentle, shortRestartMs } from './severity.ts';
 
 const faultsMax = 5;
-const agentErrorMsMax = 60_000;
 const dayMs = 86_400_000;
 /** They lie around the times after which a worker, a connection, a machine and a caller count as lost. */
 const lengthsMs = [100, 1_500, 4_000, 8_000, 8_000, 18_000, 25_000, 45_000];
@@ -25,15 +24,14 @@ const lengthsMs = [100, 1_500, 4_000, 8_000, 8_000, 18_000, 25_000, 45_000];
 export function drawFaults(random: RandomStream, plan: Plan, staysGentle: boolean): Fault[] {
   const deployed = [...listWorkers(plan)].flatMap(([name, nodes]) => (typeof nodes === 'number' ? [] : name));
   const possible: FaultKind[] = [
-    ...machineFaults.filter((kind) => kind !== 'clock' || plan.clocks.length === 0),
+    ...machineFaults,
     ...(['crash', 'kill', 'stop', 'freeze'] as const),
     ...(plan.nodes > 1 ? linkFaults : []),
     ...(deployed.length > 0 ? deploymentFaults : []),
     ...(plan.model ? modelFaults : []),
   ];
-  // An agent that loses its node could move to one whose clock is too wrong for it.
-  const hasFarClock = plan.clocks.some(({ aheadMs }) => Math.abs(aheadMs) > agentErrorMsMax);
-  const fitting = possible.filter((kind) => !hasFarClock || !isOneOf(restartFaults, { kind }));
+  // An agent needs the clock of its node, and could move to one with another.
+  const fitting = possible.filter((kind) => plan.clocks.length === 0 || !isOneOf(restartFaults, { kind }));
   const kinds = random.shuffle(fitting).slice(0, staysGentle ? 6 : 3);
   const spanMs = random.pick([4_000, 8_000, 16_000]);
 

@@ -10,6 +10,7 @@ import { agentCount, type Placement, type Program } from './program.ts';
 /** A run's cost grows with its nodes. With 3, 4 and 5, the keepers have a majority to lose. */
 const nodeCounts = [1, 2, 2, 3, 3, 3, 3, 3, 4, 4, 5];
 const thinCount = 2;
+const memoryInterval = 12;
 
 export function drawPlan(seed: number): Plan {
   const random = RandomStream.fromSeed(seed).split('plan');
@@ -22,7 +23,7 @@ export function drawPlan(seed: number): Plan {
   const { clocks, usable } = drawClocks(random, nodes);
   const workloads = drawWorkloads(random, usable);
   const callers = [random.pick(usable), random.pick(usable)] as const;
-  const calm = { seed, nodes, callers, clocks, faults: [], ...workloads };
+  const calm = { seed, nodes, callers, clocks, faults: [], checksMemory: seed % memoryInterval === 0, ...workloads };
   const plan = { ...calm, faults: drawFaults(random, calm, random.chance(0.5)) };
 
   const hasLongFault = plan.faults.some(({ forMs, node }) => forMs > 40_000 && node === callers[0]);

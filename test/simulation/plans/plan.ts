@@ -12,6 +12,8 @@ export interface Plan {
   readonly faults: readonly Fault[];
   /** A shared model. Without one, a script answers the LLM calls. */
   readonly model?: { readonly node: number; readonly isHosted: boolean } | undefined;
+  /** It also checks that the memory is freed, which costs a garbage collection. */
+  readonly checksMemory?: boolean | undefined;
 
   readonly program?: Program | undefined;
   readonly batch?: BatchPlan | undefined;

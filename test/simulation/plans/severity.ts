@@ -25,10 +25,11 @@ function isHidden(plan: Plan, fault: Fault): boolean {
   if (!endsNode(fault)) return true;
   if (fault.forMs > shortRestartMs) return false;
 
-  // Replicas end with their node.
+  // Replicas, and the agent that shares a model, end with their node.
   const replicaNodes = [...listWorkers(plan).values()].filter((nodes) => typeof nodes !== 'number').flat();
-  if (fault.kind === 'killAll' || fault.aimsAtRunner) return replicaNodes.length === 0;
-  return fault.kind === 'split' || !replicaNodes.includes(fault.node);
+  const hosts = [...replicaNodes, ...(plan.model ? [plan.model.node] : [])];
+  if (fault.kind === 'split') return true;
+  return fault.kind === 'killAll' || fault.aimsAtRunner ? hosts.length === 0 : !hosts.includes(fault.node);
 }
 
 /** The one machine that fails, if each agent of the program has its own, and the keepers and the caller remain. */

@@ -81,6 +81,13 @@ export class History {
     this.disruptions = listDisruptions(plan);
     this.breach = breach;
   }
+
+  /** Lets go of all handlers, so that only the library can still hold them. */
+  clear(): void {
+    this.actions.length = 0;
+    this.culprits.length = 0;
+    this.orders.clear();
+  }
 }
 
 /** The action and all that have caused it, the innermost first. */

@@ -70,6 +70,10 @@ export async function startProgram(simulation: Simulation, program: Program, war
       checkHistory(history);
       await checkSlots();
       await checkEffects(mesh, history);
+
+      const frames = [...history.orders.values()].flatMap(({ runs }) => runs);
+      for (const { self, work } of frames) if (work) supervisor.noteHandler(self, work);
+      history.clear();
     },
   };
 }

@@ -40,12 +40,13 @@ export class BatchWorkers {
     const { supervisor } = this.#simulation;
     const handler =
       skill === 'count'
-        ? skills.count.handle(async (input, self, { state }) => {
+        ? skills.count.handle(async (input, self, work) => {
+            const { state } = work;
             state.count += 1;
-            const output = await this.#handle(Number(input), self);
+            const output = await this.#handle(Number(input), self, work);
             return state.count === 1 ? output : 'counted twice';
           })
-        : skills[skill].handle((input, self) => this.#handle(Number(input), self));
+        : skills[skill].handle((input, self, work) => this.#handle(Number(input), self, work));
     const checker = defineAgent({ name: 'checker', skills: [check.handle((prompt, self) => self.llm(prompt))] });
 
     await Promise.all([
@@ -58,10 +59,11 @@ export class BatchWorkers {
     return `paid ${number}`.padEnd(this.#plan.inputs[number - 1]!.isLarge ? largeChars : 0);
   }
 
-  async #handle(number: number, self: Self): Promise<string> {
+  async #handle(number: number, self: Self, work: object): Promise<string> {
     const { second, restMs, isBroken } = this.#plan.inputs[number - 1]!;
     const prompt = `batch ${number}`;
     this.begun.push(number);
+    this.#simulation.supervisor.noteHandler(self, work);
     this.#simulation.note(`input ${number} begins`);
 
     await Promise.all([

@@ -112,7 +112,8 @@ export class BatchChecks {
     const { bill, forfeited } = shown.batch;
     const isInterrupted = timeoutMs !== undefined || (skill !== 'pay' && operations.some(({ kind }) => kind === 'cancel'));
     if (!this.#areWorkersSpared || isInterrupted) return;
-    if (forfeited !== undefined) breach('a batch with healthy workers forfeits', JSON.stringify(forfeited));
+    // The runner itself holds the lease of a durable run.
+    if (forfeited !== undefined && skill !== 'count') breach('a batch with healthy workers forfeits', JSON.stringify(forfeited));
 
     // The provider bills a call that has broken off, but states no usage for it.
     if (this.#has('modelRestart') || bill?.unknown !== undefined) return;

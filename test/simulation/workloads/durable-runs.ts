@@ -24,10 +24,11 @@ export async function startDurableRuns(simulation: Simulation, plan: DurableRuns
   const submitted = new Set<number>();
   let clock = 0;
 
-  async function handle(id: number, self: Self, ids: number[]): Promise<string> {
+  async function handle(id: number, self: Self, work: { readonly state: typeof state.initial }): Promise<string> {
     const { ms, hasUndo, throws } = plan.calls[id]!;
     const log = logs[id]!;
     const hadFinishedFirst = log.includes('second');
+    simulation.supervisor.noteHandler(self, work);
 
     for (const name of ['first', 'second']) {
       function begin(): void {
@@ -40,7 +41,7 @@ export async function startDurableRuns(simulation: Simulation, plan: DurableRuns
       await sleep(ms / 2);
     }
     if (throws) throw new Error('planned');
-    return String(ids.push(id));
+    return String(work.state.ids.push(id));
   }
 
   /** Returns the counter's value, or `unknown` for a submitted call. */
@@ -99,10 +100,10 @@ export async function startDurableRuns(simulation: Simulation, plan: DurableRuns
   }
 
   const skills = [
-    add.handle((id, self, work) => handle(Number(id), self, work.state.ids)),
+    add.handle((id, self, work) => handle(Number(id), self, work)),
     addLive.handle(async function* (id, self, work) {
       yield 'begun';
-      yield await handle(Number(id), self, work.state.ids);
+      yield await handle(Number(id), self, work);
     }),
     list.handle((_, __, work) => JSON.stringify(work.state.ids)),
   ];

@@ -35,7 +35,7 @@ export async function startLongCall(simulation: Simulation, { node, ms }: LongCa
       const [home] = plan.callers;
       const absence = faults.find((fault) => fault.forMs > cancelMsMax && fault.node === home);
       const isWorkerHit = faults.some((fault) => fault.node === node || isOneOf(['blackout', 'killAll'], fault));
-      const hasMoved = faults.some((fault) => fault.node === home && isOneOf(['kill', 'stop'], fault));
+      const hasMoved = faults.some((fault) => fault.node === home && isOneOf(['kill', 'stop', 'clock'], fault));
       if (!absence || !isOneOf(['crash', 'freeze', 'cut', 'split'], absence) || isWorkerHit || hasMoved) return;
 
       const afterMs = (await ending)! - startedAt - absence.atMs;

@@ -7,6 +7,8 @@ import { areSpared, type Simulation, type Workload } from '../simulation.ts';
 
 const book = defineSkill({ name: 'book', description: 'Books flights' });
 
+/** A step with an effect, and its undo, each wait this long for a replica that has ended. */
+const stepTimeoutMs = 60_000;
 /** No plan needs more. */
 const enoughTokens = 1_000_000;
 
@@ -16,11 +18,12 @@ export async function startWorkflow(simulation: Simulation, plan: WorkflowPlan):
   const log: string[] = [];
   let id = '';
 
-  async function handle(text: string, self: Self): Promise<string> {
+  async function handle(text: string, self: Self, work: object): Promise<string> {
     const [task, verb, number] = /\b(undo|do) (\d+)/.exec(text)!;
     const { llmCalls, ms } = plan.steps[Number(number)]!;
     const position = log.push(task) - 1;
     simulation.note(`workflow: ${task}`);
+    simulation.supervisor.noteHandler(self, work);
     if (verb === 'undo') return 'undone';
 
     for (let call = 0; call < llmCalls; call++) await self.llm(`workflow ${number} ${call}`);
@@ -63,7 +66,7 @@ function writeFlow({ steps, budgetTokens }: WorkflowPlan): WrittenFlow {
       kind === 'ask'
         ? { ask: `do ${at}`, who: book.description, undo: `undo ${at}`, with: [] }
         : { call: book.name, input: `do ${at}` };
-    return [`s${at}`, { ...task, after: after.map((earlier) => `s${earlier}`) }];
+    return [`s${at}`, { ...task, timeout: `${stepTimeoutMs / 1_000}s`, after: after.map((earlier) => `s${earlier}`) }];
   });
   return { steps: Object.fromEntries(written), ...(budgetTokens && { rules: { budget: { tokens: budgetTokens } } }) };
 }
@@ -104,7 +107,8 @@ function checkHealthyRun(simulation: Simulation, plan: WorkflowPlan, shown: Flow
   const { steps, failingStep = Infinity, cancelAfterMs, budgetTokens = Infinity } = plan;
   const detail = `${shown.end}: ${shown.reason}: ${log}`;
 
-  const mayFail = failingStep < steps.length || cancelAfterMs !== undefined || budgetTokens < enoughTokens;
+  const isStalled = faults.reduce((sum, { forMs }) => sum + forMs, 0) > stepTimeoutMs / 2;
+  const mayFail = isStalled || failingStep < steps.length || cancelAfterMs !== undefined || budgetTokens < enoughTokens;
   if (shown.end !== 'complete' && !mayFail) breach('a workflow with a healthy worker fails', detail);
   if (shown.end === 'complete' && failingStep < steps.length) breach('a workflow hides a failed step', detail);
 
