@@ -19,11 +19,20 @@ export async function startCallers({ plan, supervisor }: Simulation): Promise<vo
 const probes: Record<string, (self: Self) => Promise<unknown>> = {
   call: (self) => self.call(echo, 'yes', { to: 'caller1', timeoutMs: probeMs }),
   async coalition(self) {
-    const team = await self.formCoalition({ goal: 'Probe', parts: { a: echo.with('yes') }, timeoutMs: probeMs });
+    const team = await self.formCoalition({
+      goal: 'Probe',
+      parts: { a: echo.with('yes') },
+      timeoutMs: probeMs,
+    });
     return team.results.a;
   },
   async vote(self) {
-    const ballot = { question: 'Healed?', options: ['yes', 'no'], voters: [...callerNames], timeoutMs: probeMs };
+    const ballot = {
+      question: 'Healed?',
+      options: ['yes', 'no'],
+      voters: [...callerNames],
+      timeoutMs: probeMs,
+    };
     return (await self.decide({ ...ballot, rule: 'unanimity' })).outcome;
   },
 };

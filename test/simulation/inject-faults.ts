@@ -20,7 +20,11 @@ const pollMs = 50;
 
 const modelFailures = {
   modelOutage: { status: 503, body: { error: { message: 'The server is overloaded.' } } },
-  modelRate: { status: 429, headers: { 'retry-after': '1' }, body: { error: { code: 'rate_limit_exceeded' } } },
+  modelRate: {
+    status: 429,
+    headers: { 'retry-after': '1' },
+    body: { error: { code: 'rate_limit_exceeded' } },
+  },
   modelCredit: { status: 429, body: { error: { type: 'insufficient_quota', code: 'insufficient_quota' } } },
 } satisfies Partial<Record<FaultKind, ModelFailure>>;
 

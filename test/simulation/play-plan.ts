@@ -56,13 +56,17 @@ export async function playPlan(plan: Plan, trace?: (line: string) => void): Prom
   await runTestMesh(init, async (mesh, virtual) => {
     timeline = mesh.timeline;
     setInterval(() => {
-      if (virtual.world.kernel.eventCount > eventsMax) virtual.abort(new Error('The mesh does not come to rest.'));
+      if (virtual.world.kernel.eventCount > eventsMax)
+        virtual.abort(new Error('The mesh does not come to rest.'));
     }, 20_000);
 
     const owner = await startOwner(mesh);
     const supervisor = new Supervisor(mesh, virtual);
 
-    await play({ plan, mesh, virtual, supervisor, provider, owner, faults: [], runIds: [], breach, note }, warnings);
+    await play(
+      { plan, mesh, virtual, supervisor, provider, owner, faults: [], runIds: [], breach, note },
+      warnings,
+    );
     note(`OVER after ${virtual.world.kernel.eventCount} events`);
     throw over;
   }).catch((error: unknown) => error === over || breach('the run ends with an error', fieldsOf(error).stack));
@@ -110,7 +114,13 @@ async function play(simulation: Simulation, warnings: string[]): Promise<void> {
   }
 
   note('START');
-  const [hasEnded, isHealed] = await Promise.all([finish('run'), within(disturb().then(() => true), phaseMsMax)]);
+  const [hasEnded, isHealed] = await Promise.all([
+    finish('run'),
+    within(
+      disturb().then(() => true),
+      phaseMsMax,
+    ),
+  ]);
   if (!isHealed) return breach('a fault never ends', JSON.stringify(simulation.faults));
   if (hasEnded && (await finish('check')) && plan.checksMemory) await checkMemory(simulation);
 }

@@ -38,8 +38,10 @@ export class Provider {
 
   billOf(workload: 'batch' | 'workflow'): { readonly calls: number; readonly tokens: number } {
     const log =
-      this.server?.log.map(({ prompt, inputTokens, outputTokens }) => ({ prompt, tokens: inputTokens + outputTokens })) ??
-      this.#prompts.map((prompt) => ({ prompt, tokens: scriptedTokens }));
+      this.server?.log.map(({ prompt, inputTokens, outputTokens }) => ({
+        prompt,
+        tokens: inputTokens + outputTokens,
+      })) ?? this.#prompts.map((prompt) => ({ prompt, tokens: scriptedTokens }));
     const billed = log.filter(({ prompt, tokens }) => prompt.startsWith(workload) && tokens > 0);
     return { calls: billed.length, tokens: billed.reduce((sum, { tokens }) => sum + tokens, 0) };
   }

@@ -14,7 +14,9 @@ test.each(listSeeds(1, isGate ? 60 : 200))('seed %i keeps the guarantees', (seed
   expectNoBreach(drawPlan(seed), `npm run soak -- --replay ${seed}`),
 );
 
-test.each(failedPlans)('$name', ({ name, plan }) => expectNoBreach(plan, `npm run soak -- --replay "${name}"`));
+test.each(failedPlans)('$name', ({ name, plan }) =>
+  expectNoBreach(plan, `npm run soak -- --replay "${name}"`),
+);
 
 test.skipIf(isGate).each(failedPrograms)('$name, with thin agents', ({ plan }) =>
   expectNoBreach(withThinAgents(plan)),

@@ -7,7 +7,14 @@ import { fieldsOf } from '../../../protocol/fields-of.ts';
 import { thinkingMark } from '../../../protocol/models/thinking.ts';
 import { queueLimits } from '../../../protocol/queue/requests.ts';
 import { type CallRequest, failureOf, traceIdOf } from '../../calls/index.ts';
-import { type Agent, holdDeadline, namingClock, readCallerIdentity, unlessAborted, within } from '../../connection/index.ts';
+import {
+  type Agent,
+  holdDeadline,
+  namingClock,
+  readCallerIdentity,
+  unlessAborted,
+  within,
+} from '../../connection/index.ts';
 import { askingTimeoutMs, findPassFault, findUsersFrom, keyOfUser } from '../../request/index.ts';
 import { deadlineIn, signalIn } from '../../scope/index.ts';
 import { reportHired, reportLost, reportUnknown } from '../../thinking/index.ts';

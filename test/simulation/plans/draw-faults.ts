@@ -45,7 +45,8 @@ export function drawFaults(random: RandomStream, plan: Plan, staysGentle: boolea
     if (kind === 'disk') return { ...timed, amountMs: random.pick([20, 200]) };
     if (kind === 'clock') return { ...timed, amountMs: random.pick([-40_000, -3_000, 3_000, 40_000]) };
 
-    const mayAim = (plan.batch ?? plan.workflow) && isOneOf(['crash', 'kill', 'stop', 'freeze', 'cut'], fault);
+    const mayAim =
+      (plan.batch ?? plan.workflow) && isOneOf(['crash', 'kill', 'stop', 'freeze', 'cut'], fault);
     return mayAim && random.chance(0.6) ? { ...timed, aimsAtRunner: true } : timed;
   }
 

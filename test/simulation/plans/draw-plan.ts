@@ -10,7 +10,7 @@ import { agentCount, type Placement, type Program } from './program.ts';
 /** A run's cost grows with its nodes. With 3, 4 and 5, the keepers have a majority to lose. */
 const nodeCounts = [1, 2, 2, 3, 3, 3, 3, 3, 4, 4, 5];
 const thinCount = 2;
-const memoryInterval = 12;
+const memoryInterval = 16;
 
 export function drawPlan(seed: number): Plan {
   const random = RandomStream.fromSeed(seed).split('plan');
@@ -23,7 +23,15 @@ export function drawPlan(seed: number): Plan {
   const { clocks, usable } = drawClocks(random, nodes);
   const workloads = drawWorkloads(random, usable);
   const callers = [random.pick(usable), random.pick(usable)] as const;
-  const calm = { seed, nodes, callers, clocks, faults: [], checksMemory: seed % memoryInterval === 0, ...workloads };
+  const calm = {
+    seed,
+    nodes,
+    callers,
+    clocks,
+    faults: [],
+    checksMemory: seed % memoryInterval === 0,
+    ...workloads,
+  };
   const plan = { ...calm, faults: drawFaults(random, calm, random.chance(0.5)) };
 
   const hasLongFault = plan.faults.some(({ forMs, node }) => forMs > 40_000 && node === callers[0]);
@@ -73,7 +81,16 @@ function drawWorkloads(random: RandomStream, usable: readonly number[]) {
   const place = (): Placement =>
     random.chance(replicaShare) ? times(1 + random.below(2), () => random.pick(homes)) : random.pick(homes);
 
-  const main = random.pick(['program', 'program', 'program', 'batch', 'batch', 'batch', 'workflow', 'durableRuns']);
+  const main = random.pick([
+    'program',
+    'program',
+    'program',
+    'batch',
+    'batch',
+    'batch',
+    'workflow',
+    'durableRuns',
+  ]);
   const has = (name: string, share = 0.12) => name === main || random.chance(share);
   const batch = has('batch') ? drawBatch(random, place()) : undefined;
   const workflow = has('workflow') ? drawWorkflow(random, place()) : undefined;

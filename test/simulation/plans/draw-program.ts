@@ -23,7 +23,18 @@ const traits = [
 type Feature = (typeof nestings)[number] | (typeof traits)[number];
 
 const depthMax = 3;
-const profiles = ['usual', 'usual', 'usual', 'usual', 'usual', 'tight', 'tight', 'unhurried', 'unhurried', 'slow'] as const;
+const profiles = [
+  'usual',
+  'usual',
+  'usual',
+  'usual',
+  'usual',
+  'tight',
+  'tight',
+  'unhurried',
+  'unhurried',
+  'slow',
+] as const;
 const jobCounts = { usual: 3, tight: 5, unhurried: 3, slow: 2 };
 
 export const times = <Item>(length: number, make: (at: number) => Item) =>
@@ -81,7 +92,10 @@ class ProgramDraw {
     const to = this.#random.chance(0.6) ? this.#random.below(agentCount) : undefined;
     const skill = this.#random.pick(['act', 'read'] as const);
     const budget = this.uses('budget', 0.4) ? 1 + this.#random.below(5) : undefined;
-    const op = this.#random.pick<Step['op']>(['seq', ...nestings.filter((nesting) => this.#features.includes(nesting))]);
+    const op = this.#random.pick<Step['op']>([
+      'seq',
+      ...nestings.filter((nesting) => this.#features.includes(nesting)),
+    ]);
 
     switch (op) {
       case 'seq':
@@ -110,20 +124,31 @@ class ProgramDraw {
                 [0, 1, 2],
                 [1, 2, 3],
               ]);
-        return { op, voters, budget, by: this.#random.pick(voters), dissenter: this.#random.pick(voters), of: [inner()] };
+        return {
+          op,
+          voters,
+          budget,
+          by: this.#random.pick(voters),
+          dissenter: this.#random.pick(voters),
+          of: [inner()],
+        };
       }
       case 'cast':
         return { op, by: this.#random.below(agentCount), of: [inner()] };
       default:
-        return { op, to, ms: this.#random.pick([30, 300, 900, 2500]), isTimeout: this.#random.chance(0.5), of: [inner()] };
+        return {
+          op,
+          to,
+          ms: this.#random.pick([30, 300, 900, 2500]),
+          isTimeout: this.#random.chance(0.5),
+          of: [inner()],
+        };
     }
   }
 
   #team(depth: number, isKeyed: boolean, head: Step): Step {
     const hasKeys = this.uses('keyedPart', 0.5);
-    const bidMs = this.uses('bid', 0.5)
-      ? this.#random.pick([100, this.#isLlmSlow ? 9000 : 1500])
-      : undefined;
+    const bidMs = this.uses('bid', 0.5) ? this.#random.pick([100, this.#isLlmSlow ? 9000 : 1500]) : undefined;
     const of = times(1 + this.#random.below(3), () => this.step(depth - 1, isKeyed || hasKeys));
     return { ...head, ...(hasKeys && { skill: 'keep' }), bidMs, of };
   }
@@ -156,4 +181,3 @@ class ProgramDraw {
     return { op, count: 1, ms: this.#random.pick(this.#isLlmSlow ? slow : [200, 1000, 2500]) };
   }
 }
-

@@ -17,7 +17,9 @@ export function withRequests(random: RandomStream, program: Program): Program {
       { op: 'show' },
       { op: 'llm', count: 1, ms: 200 },
     ]);
-    return sharesWork && random.chance(0.7) ? { op: random.pick(['queue', 'queue', 'lock'] as const), of: [leaf] } : leaf;
+    return sharesWork && random.chance(0.7)
+      ? { op: random.pick(['queue', 'queue', 'lock'] as const), of: [leaf] }
+      : leaf;
   }
 
   function addLeaves(step: Step): Step {
@@ -51,4 +53,3 @@ export function withRequests(random: RandomStream, program: Program): Program {
   }));
   return { ...program, agents, jobs, hasRequests: true };
 }
-

@@ -9,7 +9,9 @@ export interface NamedPlan {
 }
 
 function readPlans(file: string): NamedPlan[] {
-  const lines = readFileSync(join(import.meta.dirname, file), 'utf8').trim().split('\n');
+  const lines = readFileSync(join(import.meta.dirname, file), 'utf8')
+    .trim()
+    .split('\n');
   return lines.map((line) => JSON.parse(line));
 }
 

@@ -24,10 +24,27 @@ export interface Plan {
   readonly longCall?: LongCallPlan | undefined;
 }
 
-export const workloadNames = ['program', 'batch', 'workflow', 'durableRuns', 'tasks', 'writes', 'longCall'] as const;
+export const workloadNames = [
+  'program',
+  'batch',
+  'workflow',
+  'durableRuns',
+  'tasks',
+  'writes',
+  'longCall',
+] as const;
 
 /** `kill` and `stop` end only the node. `blackout` crashes all machines, and `killAll` kills all nodes. */
-export const machineFaults = ['crash', 'kill', 'stop', 'freeze', 'disk', 'clock', 'blackout', 'killAll'] as const;
+export const machineFaults = [
+  'crash',
+  'kill',
+  'stop',
+  'freeze',
+  'disk',
+  'clock',
+  'blackout',
+  'killAll',
+] as const;
 /** A node also restarts when its clock is set back. */
 export const restartFaults = ['crash', 'kill', 'stop', 'blackout', 'killAll', 'clock'] as const;
 /** Each isolates one node. */
@@ -85,7 +102,7 @@ export interface PlannedInput {
 export interface WorkflowPlan {
   readonly nodes: Placement;
   readonly atMs: number;
-  /** Each has an effect. An `ask` step also has an undo. */
+  /** An `ask` step has an effect and an undo, and a `call` step is read-only. */
   readonly steps: readonly {
     readonly kind: 'ask' | 'call';
     readonly after: readonly number[];
@@ -139,7 +156,13 @@ export interface LongCallPlan {
 export const isOneOf = (kinds: readonly FaultKind[], { kind }: Pick<Fault, 'kind'>) => kinds.includes(kind);
 
 /** The agents that do the work, by their names. */
-export function listWorkers({ program, batch, workflow, durableRuns, tasks }: Partial<Plan>): Map<string, Placement> {
+export function listWorkers({
+  program,
+  batch,
+  workflow,
+  durableRuns,
+  tasks,
+}: Partial<Plan>): Map<string, Placement> {
   const stored = Object.entries({ clerk: batch, agency: workflow, bank: durableRuns, mailer: tasks });
   return new Map([
     ...(program?.agents ?? []).map(({ nodes }, at) => [`w${at}`, nodes] as const),

@@ -16,7 +16,10 @@ export const listDisruptions = ({ faults }: Plan) => faults.filter(({ kind }) =>
 /** The gentle rule: if no agent ends and the faults are short, every request succeeds. */
 export function isGentle(plan: Plan): boolean {
   const disruptions = listDisruptions(plan);
-  const stallMs = disruptions.reduce((sum, fault) => sum + fault.forMs + (endsNode(fault) ? recoveryMs : 0), 0);
+  const stallMs = disruptions.reduce(
+    (sum, fault) => sum + fault.forMs + (endsNode(fault) ? recoveryMs : 0),
+    0,
+  );
   return stallMs <= shortStallMs && disruptions.every((fault) => isHidden(plan, fault));
 }
 

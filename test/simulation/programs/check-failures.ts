@@ -40,11 +40,7 @@ function hasOutlastedVote({ program }: History, vote: Action, { node: target, fo
   return step.voters!.some((at) => isStalled(at) && String(error).includes(`missing ['w${at}']`));
 }
 
-function hasNoSubstitute(
-  { program, orders }: History,
-  { id, step, frame }: Action,
-  target: number,
-): boolean {
+function hasNoSubstitute({ program, orders }: History, { id, step, frame }: Action, target: number): boolean {
   const machinesOf = (at: number) => [program.agents[at % agentCount]!.nodes].flat();
   const isHit = (at: number) => machinesOf(at).includes(target);
   const indexOf = ({ self }: Frame) => Number(self.name.slice(1));

@@ -1,8 +1,9 @@
 /** Checks a run against the promises of docs/reference/calls.md. Each exception here is one of that page. */
-import { checkFailures } from './check-failures.ts';
-import { checkRequests } from './check-requests.ts';
+
 import { type Fault, isOneOf } from '../plans/plan.ts';
 import type { Step } from '../plans/program.ts';
+import { checkFailures } from './check-failures.ts';
+import { checkRequests } from './check-requests.ts';
 import { type Action, chainOf, drawnAgentOf, type History, pathOf } from './history.ts';
 
 /** The time for a cancellation, a reply or an error to travel through all levels. */

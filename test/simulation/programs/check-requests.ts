@@ -44,8 +44,7 @@ function checkShown(history: History, action: Action): void {
   const isCut = chainOf(action).some(
     ({ step, error }) => error || ['cancel', 'fail'].includes(step.op) || step.budget,
   );
-  const mustArrive =
-    !isCut && !isBelowReply(action) && !mayLose(action) && history.plan.faults.length === 0;
+  const mustArrive = !isCut && !isBelowReply(action) && !mayLose(action) && history.plan.faults.length === 0;
 
   if (hasArrived && isBelowReply(action)) history.breach('a reply has a listener', pathOf(action));
   if (!hasArrived && mustArrive) history.breach('loses show', pathOf(action));

@@ -355,10 +355,7 @@ export class Interpreter {
 
     const count = this.#countVerdicts(action, key) + 1;
     this.#verdictCounts.set(action.id + key, count);
-    if (
-      count > this.#history.orders.get(action.id + key)!.runs.length &&
-      !this.#history.plan.faults.length
-    ) {
+    if (count > this.#history.orders.get(action.id + key)!.runs.length && !this.#history.plan.faults.length) {
       this.#history.breach('a result is checked twice', pathOf(action));
     }
     return count > refusalCount;

@@ -18,7 +18,11 @@ type ThinAgent = Awaited<ReturnType<typeof startThin>>;
 const leftoverMsMax = 320_000;
 
 /** @param warnings those that the run's agents have printed */
-export async function startProgram(simulation: Simulation, program: Program, warnings: readonly string[]): Promise<Workload> {
+export async function startProgram(
+  simulation: Simulation,
+  program: Program,
+  warnings: readonly string[],
+): Promise<Workload> {
   const { plan, mesh, supervisor, provider } = simulation;
   const history = new History(plan, simulation.breach);
   const interpreter = new Interpreter(history);
@@ -28,7 +32,10 @@ export async function startProgram(simulation: Simulation, program: Program, war
   async function start({ nodes, isThin }: DrawnAgent, at: number): Promise<void> {
     const definition = interpreter.define(at);
     if (!isThin) return supervisor.start(nodes, definition);
-    thinAgents.set(at, await startThin(mesh.addresses[nodes as number]!, definition, provider.answerProgram!));
+    thinAgents.set(
+      at,
+      await startThin(mesh.addresses[nodes as number]!, definition, provider.answerProgram!),
+    );
   }
 
   async function runJob({ atMs, body, by }: Job): Promise<void> {
@@ -49,7 +56,9 @@ export async function startProgram(simulation: Simulation, program: Program, war
     const probes = program.agents.flatMap(({ concurrency }, at) => {
       const thin = thinAgents.get(at);
       return (thin ? [thin] : supervisor.listRunning(`w${at}`)).flatMap(({ did }) =>
-        Array.from({ length: concurrency }, () => mesh.user.call(skills.act, '', { to: did, timeoutMs: 950 })),
+        Array.from({ length: concurrency }, () =>
+          mesh.user.call(skills.act, '', { to: did, timeoutMs: 950 }),
+        ),
       );
     });
     await Promise.all(probes).catch((error: unknown) => history.breach('a slot stays taken', error));

@@ -3,7 +3,12 @@ import { type AgentDefinition, AmpError, type Self } from 'ampmesh/client';
 import { sleep } from '../../../client/connection/index.ts';
 import type { NodeAddress } from '../../../client.ts';
 import { joinInProgram } from '../../client/thin/in-program.ts';
-import { type Frame, type HandlerContext, NodeError, type ThinHandlers } from '../../client/thin/thin-client.ts';
+import {
+  type Frame,
+  type HandlerContext,
+  NodeError,
+  type ThinHandlers,
+} from '../../client/thin/thin-client.ts';
 
 type Answer = (request: { prompt: string; signal: AbortSignal }) => Promise<{ tokens: number }>;
 

@@ -47,7 +47,10 @@ export class BatchWorkers {
             return state.count === 1 ? output : 'counted twice';
           })
         : skills[skill].handle((input, self, work) => this.#handle(Number(input), self, work));
-    const checker = defineAgent({ name: 'checker', skills: [check.handle((prompt, self) => self.llm(prompt))] });
+    const checker = defineAgent({
+      name: 'checker',
+      skills: [check.handle((prompt, self) => self.llm(prompt))],
+    });
 
     await Promise.all([
       supervisor.start(nodes, defineAgent({ name: 'clerk', skills: [handler] })),

@@ -48,7 +48,8 @@ export class BatchChecks {
     const hasEffects = this.#plan.skill === 'pay';
 
     const isComplete = inputs.every(({ input }, at) => input === String(at + 1));
-    if (!isComplete || inputs.length !== this.#plan.inputs.length) breach('a batch loses inputs', inputs.length);
+    if (!isComplete || inputs.length !== this.#plan.inputs.length)
+      breach('a batch loses inputs', inputs.length);
     for (const [state, count] of Object.entries(shown.batch.counts)) {
       const listed = inputs.filter((input) => input.state === state).length;
       if (listed !== count) breach('a batch miscounts', `${count} ${state}, but ${listed} in its results`);
@@ -92,7 +93,8 @@ export class BatchChecks {
         done: !this.#plan.inputs[number - 1]!.isBroken,
         waiting: pause !== undefined || isCancelled,
         running: pause !== undefined || isCancelled,
-        failed: this.#plan.inputs[number - 1]!.isBroken || (isTight && skill === 'pay') || timeoutMs !== undefined,
+        failed:
+          this.#plan.inputs[number - 1]!.isBroken || (isTight && skill === 'pay') || timeoutMs !== undefined,
         unknown: timeoutMs !== undefined,
       }[state];
       if (!isExplained) breach(`an input with a healthy worker is ${state}`, `input ${number}: ${error}`);
@@ -110,10 +112,12 @@ export class BatchChecks {
     }
 
     const { bill, forfeited } = shown.batch;
-    const isInterrupted = timeoutMs !== undefined || (skill !== 'pay' && operations.some(({ kind }) => kind === 'cancel'));
+    const isInterrupted =
+      timeoutMs !== undefined || (skill !== 'pay' && operations.some(({ kind }) => kind === 'cancel'));
     if (!this.#areWorkersSpared || isInterrupted) return;
     // The runner itself holds the lease of a durable run.
-    if (forfeited !== undefined && skill !== 'count') breach('a batch with healthy workers forfeits', JSON.stringify(forfeited));
+    if (forfeited !== undefined && skill !== 'count')
+      breach('a batch with healthy workers forfeits', JSON.stringify(forfeited));
 
     // The provider bills a call that has broken off, but states no usage for it.
     if (this.#has('modelRestart') || bill?.unknown !== undefined) return;

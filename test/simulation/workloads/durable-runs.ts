@@ -24,7 +24,11 @@ export async function startDurableRuns(simulation: Simulation, plan: DurableRuns
   const submitted = new Set<number>();
   let clock = 0;
 
-  async function handle(id: number, self: Self, work: { readonly state: typeof state.initial }): Promise<string> {
+  async function handle(
+    id: number,
+    self: Self,
+    work: { readonly state: typeof state.initial },
+  ): Promise<string> {
     const { ms, hasUndo, throws } = plan.calls[id]!;
     const log = logs[id]!;
     const hadFinishedFirst = log.includes('second');
@@ -80,7 +84,8 @@ export async function startDurableRuns(simulation: Simulation, plan: DurableRuns
 
   async function checkKey(key: string, own: readonly Operation[]): Promise<void> {
     const ids: number[] = JSON.parse(await mesh.user.call(list, '', { key, timeoutMs: 600_000 }));
-    for (const violation of findViolations(own, ids)) breach('a key is not linearizable', `${violation}: ${ids}`);
+    for (const violation of findViolations(own, ids))
+      breach('a key is not linearizable', `${violation}: ${ids}`);
 
     const mayBeSetAside = !isGentle(simulation.plan) && simulation.faults.length >= lostReplicasMax;
     for (const { id } of own) {
@@ -112,7 +117,9 @@ export async function startDurableRuns(simulation: Simulation, plan: DurableRuns
   return {
     run: () => Promise.all(plan.calls.map(call)),
     async check() {
-      await Promise.all([...Map.groupBy(operations, ({ key }) => key)].map(([key, own]) => checkKey(key, own)));
+      await Promise.all(
+        [...Map.groupBy(operations, ({ key }) => key)].map(([key, own]) => checkKey(key, own)),
+      );
     },
   };
 }

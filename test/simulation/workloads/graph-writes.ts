@@ -15,7 +15,10 @@ interface View {
 /** Copies compare their states at least this often. */
 const convergenceMsMax = 90_000;
 
-export async function startGraphWrites(simulation: Simulation, writes: readonly GraphWrite[]): Promise<Workload> {
+export async function startGraphWrites(
+  simulation: Simulation,
+  writes: readonly GraphWrite[],
+): Promise<Workload> {
   const { mesh, supervisor, breach, plan } = simulation;
   const subjects = [...new Set(writes.flatMap(({ subject }) => subject ?? []))];
   const startedAt = new Map<number, number>();

@@ -26,17 +26,24 @@ export async function startLongCall(simulation: Simulation, { node, ms }: LongCa
   return {
     async run() {
       startedAt = performance.now();
-      await supervisor.runAs('caller0', (self) => self.call(watch, '', { timeoutMs: 2 * ms })).catch((error) => {
-        if (isGentle(plan)) breach('a hidden fault fails a long call', describeError(error));
-      });
+      await supervisor
+        .runAs('caller0', (self) => self.call(watch, '', { timeoutMs: 2 * ms }))
+        .catch((error) => {
+          if (isGentle(plan)) breach('a hidden fault fails a long call', describeError(error));
+        });
     },
 
     async check() {
       const [home] = plan.callers;
       const absence = faults.find((fault) => fault.forMs > cancelMsMax && fault.node === home);
-      const isWorkerHit = faults.some((fault) => fault.node === node || isOneOf(['blackout', 'killAll'], fault));
-      const hasMoved = faults.some((fault) => fault.node === home && isOneOf(['kill', 'stop', 'clock'], fault));
-      if (!absence || !isOneOf(['crash', 'freeze', 'cut', 'split'], absence) || isWorkerHit || hasMoved) return;
+      const isWorkerHit = faults.some(
+        (fault) => fault.node === node || isOneOf(['blackout', 'killAll'], fault),
+      );
+      const hasMoved = faults.some(
+        (fault) => fault.node === home && isOneOf(['kill', 'stop', 'clock'], fault),
+      );
+      if (!absence || !isOneOf(['crash', 'freeze', 'cut', 'split'], absence) || isWorkerHit || hasMoved)
+        return;
 
       const afterMs = (await ending)! - startedAt - absence.atMs;
       if (afterMs > cancelMsMax) breach('a call outlives its lost caller', `by ${afterMs} ms`);

@@ -31,7 +31,8 @@ export async function startTasks(simulation: Simulation, plan: TasksPlan): Promi
 
     if (typeof result === 'string') {
       const isDead = shown.state === 'dead' && shown.attempts.length >= triesMax;
-      if (!isDead || isGentle(simulation.plan)) breach('a task is lost', `task ${at} is ${shown.state}: ${result}`);
+      if (!isDead || isGentle(simulation.plan))
+        breach('a task is lost', `task ${at} is ${shown.state}: ${result}`);
     } else if (attempts[result!] !== at || (await queue.result(`mail${at}`)) !== result) {
       breach('a task has two results', `task ${at}`);
     }
@@ -40,7 +41,9 @@ export async function startTasks(simulation: Simulation, plan: TasksPlan): Promi
   const mailer = defineAgent({
     name: 'mailer',
     onStart(self) {
-      self.agent.queue<number, number>(queueName).serve(handle, { concurrency: 2, onProblem: () => undefined });
+      self.agent
+        .queue<number, number>(queueName)
+        .serve(handle, { concurrency: 2, onProblem: () => undefined });
     },
   });
   await supervisor.start(plan.nodes, mailer);

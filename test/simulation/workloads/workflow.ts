@@ -1,11 +1,19 @@
 /** A workflow whose steps have effects and undos. The oracles are the logs of its worker and of the provider. */
-import { defineAgent, defineSkill, type FlowShown, openFlows, type Self, type WrittenFlow } from 'ampmesh/client';
+import {
+  defineAgent,
+  defineSkill,
+  type FlowShown,
+  openFlows,
+  type Self,
+  type WrittenFlow,
+} from 'ampmesh/client';
 import { sleep } from '../../../client/connection/index.ts';
 import type { WorkflowPlan } from '../plans/plan.ts';
 import { scriptedTokens } from '../provider.ts';
 import { areSpared, type Simulation, type Workload } from '../simulation.ts';
 
 const book = defineSkill({ name: 'book', description: 'Books flights' });
+const quote = defineSkill({ name: 'quote', description: 'Quotes a price for tea', readOnly: true });
 
 /** A step with an effect, and its undo, each wait this long for a replica that has ended. */
 const stepTimeoutMs = 60_000;
@@ -34,7 +42,8 @@ export async function startWorkflow(simulation: Simulation, plan: WorkflowPlan):
   }
 
   const agency = defineAgent({ name: 'agency', skills: [book.handle(handle)] });
-  await simulation.supervisor.start(plan.nodes, agency);
+  const quoter = defineAgent({ name: 'quoter', skills: [quote.handle(handle)] });
+  await Promise.all([agency, quoter].map((agent) => simulation.supervisor.start(plan.nodes, agent)));
 
   return {
     async run() {
@@ -55,7 +64,8 @@ export async function startWorkflow(simulation: Simulation, plan: WorkflowPlan):
       simulation.note(`workflow is ${shown.end}: ${shown.reason} ${shown.steps.map(({ state }) => state)}`);
       checkSteps(simulation, plan, shown, log);
       checkBudget(simulation, plan);
-      if (areSpared(simulation, plan.nodes, simulation.plan.model?.node)) checkHealthyRun(simulation, plan, shown, log);
+      if (areSpared(simulation, plan.nodes, simulation.plan.model?.node))
+        checkHealthyRun(simulation, plan, shown, log);
     },
   };
 }
@@ -65,19 +75,32 @@ function writeFlow({ steps, budgetTokens }: WorkflowPlan): WrittenFlow {
     const task =
       kind === 'ask'
         ? { ask: `do ${at}`, who: book.description, undo: `undo ${at}`, with: [] }
-        : { call: book.name, input: `do ${at}` };
-    return [`s${at}`, { ...task, timeout: `${stepTimeoutMs / 1_000}s`, after: after.map((earlier) => `s${earlier}`) }];
+        : { call: quote.name, input: `do ${at}` };
+    return [
+      `s${at}`,
+      { ...task, timeout: `${stepTimeoutMs / 1_000}s`, after: after.map((earlier) => `s${earlier}`) },
+    ];
   });
-  return { steps: Object.fromEntries(written), ...(budgetTokens && { rules: { budget: { tokens: budgetTokens } } }) };
+  return {
+    steps: Object.fromEntries(written),
+    ...(budgetTokens && { rules: { budget: { tokens: budgetTokens } } }),
+  };
 }
 
 /** What holds after any faults. */
-function checkSteps({ breach }: Simulation, plan: WorkflowPlan, shown: FlowShown, log: readonly string[]): void {
+function checkSteps(
+  { breach }: Simulation,
+  plan: WorkflowPlan,
+  shown: FlowShown,
+  log: readonly string[],
+): void {
   for (const [at, { kind, after }] of plan.steps.entries()) {
     const { state, output } = shown.steps[at]!;
     const detail = `s${at} is ${state} in a run that is ${shown.end}: ${log}`;
     const begunAt = log.indexOf(`do ${at}`);
-    const accepted = shown.entries.filter(({ type, key }) => type === 'answered' && key.startsWith(`s${at}/do`));
+    const accepted = shown.entries.filter(
+      ({ type, key }) => type === 'answered' && key.startsWith(`s${at}/do`),
+    );
 
     if (accepted.length > 1) breach('a step has two results', detail);
     if (begunAt >= 0 && !after.every((earlier) => log.slice(0, begunAt).includes(`done ${earlier}`))) {
@@ -89,28 +112,39 @@ function checkSteps({ breach }: Simulation, plan: WorkflowPlan, shown: FlowShown
       if (kind === 'ask' && state === 'done') breach('a failed workflow keeps an effect', detail);
       continue;
     }
-    if (log[Number(String(output).slice('at '.length))] !== `do ${at}`) breach('a wrong output of a step', detail);
+    if (log[Number(String(output).slice('at '.length))] !== `do ${at}`)
+      breach('a wrong output of a step', detail);
     if (log.includes(`undo ${at}`)) breach('a complete workflow undoes a step', detail);
   }
 }
 
 /** Without a shared model, each step's call in flight can exceed the budget. */
-function checkBudget({ provider, breach }: Simulation, { budgetTokens = Infinity, steps }: WorkflowPlan): void {
+function checkBudget(
+  { provider, breach }: Simulation,
+  { budgetTokens = Infinity, steps }: WorkflowPlan,
+): void {
   const { tokens } = provider.billOf('workflow');
   const allowed = budgetTokens + (provider.server ? 0 : steps.length * scriptedTokens);
   if (tokens > allowed) breach('a workflow exceeds its budget', `${tokens} of ${budgetTokens}`);
 }
 
 /** A healthy worker knows a repeated task by its id. */
-function checkHealthyRun(simulation: Simulation, plan: WorkflowPlan, shown: FlowShown, log: readonly string[]): void {
+function checkHealthyRun(
+  simulation: Simulation,
+  plan: WorkflowPlan,
+  shown: FlowShown,
+  log: readonly string[],
+): void {
   const { breach, faults } = simulation;
   const { steps, failingStep = Infinity, cancelAfterMs, budgetTokens = Infinity } = plan;
   const detail = `${shown.end}: ${shown.reason}: ${log}`;
 
   const isStalled = faults.reduce((sum, { forMs }) => sum + forMs, 0) > stepTimeoutMs / 2;
-  const mayFail = isStalled || failingStep < steps.length || cancelAfterMs !== undefined || budgetTokens < enoughTokens;
+  const mayFail =
+    isStalled || failingStep < steps.length || cancelAfterMs !== undefined || budgetTokens < enoughTokens;
   if (shown.end !== 'complete' && !mayFail) breach('a workflow with a healthy worker fails', detail);
-  if (shown.end === 'complete' && failingStep < steps.length) breach('a workflow hides a failed step', detail);
+  if (shown.end === 'complete' && failingStep < steps.length)
+    breach('a workflow hides a failed step', detail);
 
   const isUpgraded = faults.some(({ agent }) => agent === 'agency');
   for (const [at, { kind, after }] of steps.entries()) {
