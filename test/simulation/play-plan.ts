@@ -56,8 +56,9 @@ export async function playPlan(plan: Plan, trace?: (line: string) => void): Prom
   await runTestMesh(init, async (mesh, virtual) => {
     timeline = mesh.timeline;
     setInterval(() => {
-      if (virtual.world.kernel.eventCount > eventsMax)
+      if (virtual.world.kernel.eventCount > eventsMax) {
         virtual.abort(new Error('The mesh does not come to rest.'));
+      }
     }, 20_000);
 
     const owner = await startOwner(mesh);

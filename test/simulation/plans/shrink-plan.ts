@@ -33,8 +33,9 @@ export async function shrinkPlan(
 function* listSmallerPlans(plan: Plan): Generator<Plan> {
   const { program, batch, workflow, durableRuns, tasks, writes } = plan;
 
-  for (const name of [...workloadNames, 'model'] as const)
+  for (const name of [...workloadNames, 'model'] as const) {
     if (plan[name]) yield { ...plan, [name]: undefined };
+  }
   for (const faults of listShorter(plan.faults)) yield { ...plan, faults };
   if (plan.clocks.length > 0) yield { ...plan, clocks: [] };
 
@@ -47,8 +48,9 @@ function* listSmallerPlans(plan: Plan): Generator<Plan> {
     }
   }
   if (batch) {
-    for (const operations of listShorter(batch.operations))
+    for (const operations of listShorter(batch.operations)) {
       yield { ...plan, batch: { ...batch, operations } };
+    }
     if (batch.budget) yield { ...plan, batch: { ...batch, budget: undefined } };
     for (const inputs of listShorter(batch.inputs)) {
       if (inputs.length > 0) yield { ...plan, batch: { ...batch, inputs } };
@@ -58,11 +60,13 @@ function* listSmallerPlans(plan: Plan): Generator<Plan> {
     yield { ...plan, workflow: { ...workflow, steps: workflow.steps.slice(0, -1) } };
   }
   if (durableRuns) {
-    for (const calls of listShorter(durableRuns.calls))
+    for (const calls of listShorter(durableRuns.calls)) {
       yield { ...plan, durableRuns: { ...durableRuns, calls } };
+    }
   }
-  if (tasks)
+  if (tasks) {
     for (const fewer of listShorter(tasks.tasks)) yield { ...plan, tasks: { ...tasks, tasks: fewer } };
+  }
   if (writes) for (const fewer of listShorter(writes)) yield { ...plan, writes: fewer };
 }
 

@@ -37,6 +37,7 @@ export async function checkEffects({ user }: TestMesh, history: History): Promis
   const lostCount = countLost();
   const hasCrashed = history.disruptions.some((fault) => isOneOf(restartFaults, fault));
   if (lostCount > history.gapCount && !hasCrashed) history.breach('a silent gap', lostCount);
-  if (history.gapCount > 0 && history.disruptions.length === 0)
+  if (history.gapCount > 0 && history.disruptions.length === 0) {
     history.breach('a false gap', history.gapCount);
+  }
 }

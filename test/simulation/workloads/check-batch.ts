@@ -48,8 +48,9 @@ export class BatchChecks {
     const hasEffects = this.#plan.skill === 'pay';
 
     const isComplete = inputs.every(({ input }, at) => input === String(at + 1));
-    if (!isComplete || inputs.length !== this.#plan.inputs.length)
+    if (!isComplete || inputs.length !== this.#plan.inputs.length) {
       breach('a batch loses inputs', inputs.length);
+    }
     for (const [state, count] of Object.entries(shown.batch.counts)) {
       const listed = inputs.filter((input) => input.state === state).length;
       if (listed !== count) breach('a batch miscounts', `${count} ${state}, but ${listed} in its results`);
@@ -116,8 +117,9 @@ export class BatchChecks {
       timeoutMs !== undefined || (skill !== 'pay' && operations.some(({ kind }) => kind === 'cancel'));
     if (!this.#areWorkersSpared || isInterrupted) return;
     // The runner itself holds the lease of a durable run.
-    if (forfeited !== undefined && skill !== 'count')
+    if (forfeited !== undefined && skill !== 'count') {
       breach('a batch with healthy workers forfeits', JSON.stringify(forfeited));
+    }
 
     // The provider bills a call that has broken off, but states no usage for it.
     if (this.#has('modelRestart') || bill?.unknown !== undefined) return;

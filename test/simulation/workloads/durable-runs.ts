@@ -84,8 +84,9 @@ export async function startDurableRuns(simulation: Simulation, plan: DurableRuns
 
   async function checkKey(key: string, own: readonly Operation[]): Promise<void> {
     const ids: number[] = JSON.parse(await mesh.user.call(list, '', { key, timeoutMs: 600_000 }));
-    for (const violation of findViolations(own, ids))
+    for (const violation of findViolations(own, ids)) {
       breach('a key is not linearizable', `${violation}: ${ids}`);
+    }
 
     const mayBeSetAside = !isGentle(simulation.plan) && simulation.faults.length >= lostReplicasMax;
     for (const { id } of own) {

@@ -42,8 +42,9 @@ export async function startLongCall(simulation: Simulation, { node, ms }: LongCa
       const hasMoved = faults.some(
         (fault) => fault.node === home && isOneOf(['kill', 'stop', 'clock'], fault),
       );
-      if (!absence || !isOneOf(['crash', 'freeze', 'cut', 'split'], absence) || isWorkerHit || hasMoved)
+      if (!absence || !isOneOf(['crash', 'freeze', 'cut', 'split'], absence) || isWorkerHit || hasMoved) {
         return;
+      }
 
       const afterMs = (await ending)! - startedAt - absence.atMs;
       if (afterMs > cancelMsMax) breach('a call outlives its lost caller', `by ${afterMs} ms`);

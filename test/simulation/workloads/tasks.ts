@@ -31,8 +31,9 @@ export async function startTasks(simulation: Simulation, plan: TasksPlan): Promi
 
     if (typeof result === 'string') {
       const isDead = shown.state === 'dead' && shown.attempts.length >= triesMax;
-      if (!isDead || isGentle(simulation.plan))
+      if (!isDead || isGentle(simulation.plan)) {
         breach('a task is lost', `task ${at} is ${shown.state}: ${result}`);
+      }
     } else if (attempts[result!] !== at || (await queue.result(`mail${at}`)) !== result) {
       breach('a task has two results', `task ${at}`);
     }

@@ -64,8 +64,9 @@ export async function startWorkflow(simulation: Simulation, plan: WorkflowPlan):
       simulation.note(`workflow is ${shown.end}: ${shown.reason} ${shown.steps.map(({ state }) => state)}`);
       checkSteps(simulation, plan, shown, log);
       checkBudget(simulation, plan);
-      if (areSpared(simulation, plan.nodes, simulation.plan.model?.node))
+      if (areSpared(simulation, plan.nodes, simulation.plan.model?.node)) {
         checkHealthyRun(simulation, plan, shown, log);
+      }
     },
   };
 }
@@ -112,8 +113,9 @@ function checkSteps(
       if (kind === 'ask' && state === 'done') breach('a failed workflow keeps an effect', detail);
       continue;
     }
-    if (log[Number(String(output).slice('at '.length))] !== `do ${at}`)
+    if (log[Number(String(output).slice('at '.length))] !== `do ${at}`) {
       breach('a wrong output of a step', detail);
+    }
     if (log.includes(`undo ${at}`)) breach('a complete workflow undoes a step', detail);
   }
 }
@@ -143,8 +145,9 @@ function checkHealthyRun(
   const mayFail =
     isStalled || failingStep < steps.length || cancelAfterMs !== undefined || budgetTokens < enoughTokens;
   if (shown.end !== 'complete' && !mayFail) breach('a workflow with a healthy worker fails', detail);
-  if (shown.end === 'complete' && failingStep < steps.length)
+  if (shown.end === 'complete' && failingStep < steps.length) {
     breach('a workflow hides a failed step', detail);
+  }
 
   const isUpgraded = faults.some(({ agent }) => agent === 'agency');
   for (const [at, { kind, after }] of steps.entries()) {
