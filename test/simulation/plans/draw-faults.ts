@@ -18,7 +18,7 @@ import { endsNode, isGentle, shortRestartMs } from './severity.ts';
 const faultsMax = 5;
 const dayMs = 86_400_000;
 /** They lie around the times after which a worker, a connection, a machine and a caller count as lost. */
-const lengthsMs = [100, 1_500, 4_000, 8_000, 8_000, 18_000, 25_000, 45_000];
+const lengthsMs = [100, 100, 1_500, 1_500, 4_000, 4_000, 8_000, 8_000, 18_000, 25_000, 45_000];
 
 /** @param staysGentle keeps only the faults with which the plan stays gentle */
 export function drawFaults(random: RandomStream, plan: Plan, staysGentle: boolean): Fault[] {

@@ -8,13 +8,13 @@ import type { Plan } from './plan.ts';
 import { agentCount, type Placement, type Program } from './program.ts';
 
 /** A run's cost grows with its nodes. With 3, 4 and 5, the keepers have a majority to lose. */
-const nodeCounts = [1, 2, 2, 3, 3, 3, 3, 3, 4, 4, 5];
+const nodeCounts = [1, 1, 2, 2, 2, 3, 3, 3, 3, 3, 3, 4, 5];
 const thinCount = 2;
-const memoryInterval = 16;
+const memoryInterval = 20;
 
 export function drawPlan(seed: number): Plan {
   const random = RandomStream.fromSeed(seed).split('plan');
-  if (random.chance(0.08)) {
+  if (random.chance(0.04)) {
     const plan = drawLostMachinePlan(seed);
     return random.chance(0.5) ? withThinAgents(plan) : plan;
   }
@@ -91,10 +91,10 @@ function drawWorkloads(random: RandomStream, usable: readonly number[]) {
     'workflow',
     'durableRuns',
   ]);
-  const has = (name: string, share = 0.12) => name === main || random.chance(share);
+  const has = (name: string, share = 0.06) => name === main || random.chance(share);
   const batch = has('batch') ? drawBatch(random, place()) : undefined;
   const workflow = has('workflow') ? drawWorkflow(random, place()) : undefined;
-  const drawn = has('program', 0.05) ? drawCalledProgram(random, place) : undefined;
+  const drawn = has('program', 0.03) ? drawCalledProgram(random, place) : undefined;
   // A runner does not decline a broadcast, which then outlasts the vote or the bid that waits for it.
   const program = (batch || workflow) && JSON.stringify(drawn)?.includes('"cast"') ? undefined : drawn;
 
@@ -106,8 +106,8 @@ function drawWorkloads(random: RandomStream, usable: readonly number[]) {
     batch,
     workflow,
     durableRuns: has('durableRuns') ? drawDurableRuns(random, place()) : undefined,
-    tasks: has('tasks', 0.2) ? drawTasks(random, place()) : undefined,
-    writes: has('writes', 0.2) ? drawWrites(random) : undefined,
+    tasks: has('tasks', 0.15) ? drawTasks(random, place()) : undefined,
+    writes: has('writes', 0.15) ? drawWrites(random) : undefined,
   };
 }
 

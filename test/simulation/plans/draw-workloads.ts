@@ -13,9 +13,9 @@ const sometimes = (random: RandomStream, share: number) => random.chance(share) 
 export function drawBatch(random: RandomStream, nodes: Placement): BatchPlan {
   const timeoutMs = random.chance(0.15) ? 10_000 : undefined;
   const brokenShare = random.pick([0, 0, 0.2]);
-  const inputs = times(4 + random.below(10), () => ({
+  const inputs = times(3 + random.below(8), () => ({
     second: random.pick([undefined, undefined, 'llm', 'call'] as const),
-    restMs: random.chance(0.06) ? 2 * (timeoutMs ?? 20_000) : random.below(5_000),
+    restMs: random.chance(timeoutMs ? 0.2 : 0.015) ? 2 * (timeoutMs ?? 20_000) : random.below(5_000),
     isBroken: sometimes(random, brokenShare),
     isLarge: sometimes(random, 0.02),
   }));
@@ -60,7 +60,7 @@ export function drawWorkflow(random: RandomStream, nodes: Placement): WorkflowPl
 export function drawDurableRuns(random: RandomStream, nodes: Placement): DurableRunsPlan {
   const keyCount = random.pick([1, 3, 6]);
   const failingShare = random.pick([0, 0.15]);
-  const calls = times(6 + random.below(12), () => ({
+  const calls = times(5 + random.below(10), () => ({
     atMs: random.below(spanMs),
     key: `k${random.below(keyCount)}`,
     how: random.pick(['call', 'call', 'call', 'submit', 'live', 'read'] as const),

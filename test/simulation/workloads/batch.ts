@@ -1,7 +1,9 @@
 /** A stored batch, whose owner retries and cancels it. The oracles are the logs of its handlers and of the provider. */
 import { openRuns } from 'ampmesh';
 import { sleep } from '../../../client/connection/index.ts';
+import { isErrorNamed } from '../../../protocol/errors.ts';
 import type { BatchPlan } from '../plans/plan.ts';
+import { isGentle } from '../plans/severity.ts';
 import type { Simulation, Workload } from '../simulation.ts';
 import { BatchWorkers } from './batch-workers.ts';
 import { BatchChecks, type SettledBatch } from './check-batch.ts';
@@ -45,13 +47,26 @@ export async function startBatch(simulation: Simulation, plan: BatchPlan): Promi
     return { shown, inputs };
   }
 
+  /** A batch is refused while no agent has its skill. */
+  async function store(): Promise<string> {
+    const { budget, concurrency, timeoutMs } = plan;
+    const inputs = plan.inputs.map((_, at) => String(at + 1));
+
+    for (;;) {
+      try {
+        return await runs.startBatch(workers.skill, inputs, { name: 'night', budget, concurrency, timeoutMs });
+      } catch (error) {
+        if (!isErrorNamed(error, 'nobody-offered') || isGentle(simulation.plan)) throw error;
+        await sleep(1_000);
+      }
+    }
+  }
+
   await workers.start();
   return {
     async run() {
-      const { budget, concurrency, timeoutMs } = plan;
-      const inputs = plan.inputs.map((_, at) => String(at + 1));
       await sleep(plan.atMs);
-      id = await runs.startBatch(workers.skill, inputs, { name: 'night', budget, concurrency, timeoutMs });
+      id = await store();
       simulation.runIds.push(id);
 
       for (const { afterMs, kind } of plan.operations) {
