@@ -85,11 +85,8 @@ export async function followFlow(flows: Flows, id: string, owner: string | undef
         );
       }
       files = now;
-      await sleep(
-        shown.questions.length > 0 || (shown.standing && !shown.standing.current)
-          ? lookMs.resting
-          : lookMs.working,
-      );
+      const isResting = shown.questions.length > 0 || (shown.standing && !shown.standing.current);
+      await sleep(isResting ? lookMs.resting : lookMs.working);
     } catch (error) {
       if (!isErrorNamed(error, 'no-majority', 'timed-out')) throw error;
       note(`${error.what} Still waiting.`);

@@ -18,7 +18,10 @@ import { type BookedTask, hasEnded, openTaskBook } from './task-store.ts';
 
 /** The maximum number of running jobs per caller. Each holds a space. */
 const jobsMax = 64;
-/** A result that is only a question. One with further fields, such as a coding agent's empty patch, is finished. */
+/**
+ * A result that is only a question. A result with further fields, such as a coding agent's empty patch, is
+ * finished.
+ */
 const questionResult = z.strictObject({ markdown: z.string(), needsInput: z.literal(true) });
 
 export type CallerTasks = ReturnType<typeof openCallerTasks>;
@@ -161,7 +164,10 @@ export function openCallerTasks(caller: IntegrationCaller, webhookHosts: readonl
   return {
     book,
     agent: delegate.agent,
-    /** Stores a message in a new task or in the one that it names. It is sent to the mesh later, by `pass`. */
+    /**
+     * Stores a message in a new task or in the task that the message names. The message is sent to the mesh later,
+     * by `pass`.
+     */
     async receive(message: Message, place: Pick<BookedTask, 'worker' | 'origin'>) {
       const options = z
         .object(askOptions)
@@ -174,9 +180,14 @@ export function openCallerTasks(caller: IntegrationCaller, webhookHosts: readonl
       const { id, contextId, worker: to, question, needsAward = false } = task;
       const fencing = (task.fencing ?? 1) + Number(needsAward);
       const files = [...(task.files ?? []), ...attachments].slice(-limits.attachmentsMax);
-      const said = Message.toJSON({ ...message, parts, taskId: id, contextId }) as object;
-      if (isNew) book.rows.put({ ...task, history: [said] });
-      else book.change(id, { history: [...task.history, said], ...(to === undefined && { job: makeId() }) });
+      const messageJson = Message.toJSON({ ...message, parts, taskId: id, contextId }) as object;
+      if (isNew) book.rows.put({ ...task, history: [messageJson] });
+      else {
+        book.change(id, {
+          history: [...task.history, messageJson],
+          ...(to === undefined && { job: makeId() }),
+        });
+      }
       if (to !== undefined && (needsAward || attachments.length > 0)) {
         book.change(id, { needsAward: false, fencing, files });
       }
@@ -204,7 +215,7 @@ export function openCallerTasks(caller: IntegrationCaller, webhookHosts: readonl
           return void runForPayer(payer, () => runJob(book.find(id), asked)).catch(caller.onProblem);
         }
         const turn = needsAward
-          ? { content: formatHistory([...task.history, said]), attachments: files }
+          ? { content: formatHistory([...task.history, messageJson]), attachments: files }
           : { id };
         const sent =
           isNew || needsAward
@@ -242,7 +253,9 @@ function formatHistory(history: readonly object[]): string {
   const turns = history.map((message) => {
     const { role, parts } = Message.fromJSON(message);
     const content = contentOfParts(parts);
-    return `${role === Role.ROLE_AGENT ? 'Agent' : 'User'}: ${typeof content === 'string' ? content : JSON.stringify(content)}`;
+    const speaker = role === Role.ROLE_AGENT ? 'Agent' : 'User';
+    const contentText = typeof content === 'string' ? content : JSON.stringify(content);
+    return `${speaker}: ${contentText}`;
   });
   return turns.join('\n\n');
 }

@@ -149,14 +149,8 @@ function draw(parts: readonly FilmPart[]): void {
   const words = end?.words ?? (head === undefined ? 'Starting.' : `Running: ${known} so far.`);
   const state = h('p', { id: 'state', class: end?.isFailed ? 'failed' : '' }, words);
   const isEmpty = end !== undefined && knownMs === 0 && !head?.space;
-  render(
-    [
-      controls && h(Sliders, controls),
-      state,
-      head && (isEmpty ? head.about : h(head.space ? SpacePlayer : Player, { film, head })),
-    ],
-    document.querySelector('main')!,
-  );
+  const player = head && (isEmpty ? head.about : h(head.space ? SpacePlayer : Player, { film, head }));
+  render([controls && h(Sliders, controls), state, player], document.querySelector('main')!);
 }
 
 async function fetchParts(from: number): Promise<FilmPart[]> {

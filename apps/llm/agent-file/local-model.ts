@@ -20,7 +20,11 @@ export async function findLocalModel(urls = process.env.AMPMESH_MODEL_URLS ?? us
     .split(',')
     .map((url) => url.trim().replace(/\/+$/, ''))
     .filter((url) => url !== '')
-    .map((url) => `${url.includes('://') ? '' : 'http://'}${url}${/\/v\d+$/.test(url) ? '' : '/v1'}`);
+    .map((url) => {
+      const addedScheme = url.includes('://') ? '' : 'http://';
+      const addedVersion = /\/v\d+$/.test(url) ? '' : '/v1';
+      return `${addedScheme}${url}${addedVersion}`;
+    });
   for (const [url, listed] of bases.map((base) => [base, describeServer({ url: base })] as const)) {
     // Ollama lists hosted models too, which may cost money.
     const name = rankChatModels((await listed)?.models.filter(({ isRemote }) => !isRemote) ?? [])[0]?.name;
@@ -29,7 +33,7 @@ export async function findLocalModel(urls = process.env.AMPMESH_MODEL_URLS ?? us
   return undefined;
 }
 
-/** Without a local model, `auto` becomes `mesh/auto`. `checkAutoModel` then says whether the mesh has one. */
+/** Without a local model, `auto` becomes `mesh/auto`. `checkAutoModel` then says whether the mesh has a model. */
 export async function resolveAutoModel(file: AgentFile): Promise<AgentFile> {
   if (file.model?.url !== autoModel.url) return file;
   return { ...file, model: { ...file.model, url: meshUrl, ...(await findLocalModel()) } };

@@ -5,7 +5,7 @@ import { countTerms } from '../../../apps/documents/host/search/count-terms.ts';
 export const leadMin = 0.16;
 /** Among few notes there may be no second, so it counts as at least this. */
 const secondScoreMin = 0.25;
-/** With fewer content words, some note has them all by chance. */
+/** If a query has fewer content words than this, some note has them all by chance. */
 const termsMin = 5;
 const queryChars = 500;
 
@@ -21,7 +21,7 @@ export function listQueries(output: string): readonly string[] {
   const lines = output
     .split('\n')
     .filter((line) => !/^\s+(at .*(:\d+|\))( \{)?$|File ".*", line \d+)/.test(line))
-    // Removes the folders of absolute paths, so that `/home/ann/app.ts` becomes `app.ts`.
+    // Removes the folders of absolute paths, so that `/srv/shop/app.ts` becomes `app.ts`.
     .map((line) => line.replaceAll(/(?<![\w:/.])(?:file:\/\/)?\/(?:[\w.@-]+\/)+/g, '').trim());
   const text = [...new Set(lines)].join('\n').trim();
 

@@ -40,7 +40,7 @@ type Attempt = Computed | { readonly error: string };
 /** @throws AmpError AMP-1502 if the statement is wrong, or would count copies */
 export async function queryWhole(given: QueryRun, sql: string, isExplained: boolean): Promise<Computed> {
   const run: WholeRun = { ...given, sql, nowMs: Date.now(), tables: [], settled: [] };
-  const plan = await requestPlan(run, false);
+  const plan = await requestPlan(run, { isAsTyped: false });
 
   let computed: Computed = { results: [], parts: [], gaps: [] };
   if (plan !== undefined) computed = isExplained ? explainPlan(run, plan) : await execute(run, plan);
@@ -48,17 +48,18 @@ export async function queryWhole(given: QueryRun, sql: string, isExplained: bool
 }
 
 async function execute(run: WholeRun, plan: Plan): Promise<Computed> {
-  const first = (await runDirectly(run, plan, listOwners(run, plan))) ?? (await runPlan(run, plan));
+  const directResult = await runDirectly(run, plan, listOwners(run, plan));
+  const first = directResult ?? (await runPlan(run, plan));
   if (!('error' in first)) return first;
 
   // An owner may fail on rows that the rest of the statement leaves out, or lack a function.
-  const second = plan.isAsTyped ? first : await runPlan(run, (await requestPlan(run, true))!);
+  const second = plan.isAsTyped ? first : await runPlan(run, (await requestPlan(run, { isAsTyped: true }))!);
   if ('error' in second) throw invalid(`${second.error}.`);
   return second.results.length > 0 ? second : { ...second, gaps: [failed(first.error), ...second.gaps] };
 }
 
 /** Returns `undefined` if no source that has answered has one of the tables. */
-async function requestPlan(run: WholeRun, isAsTyped: boolean): Promise<Plan | undefined> {
+async function requestPlan(run: WholeRun, { isAsTyped }: { isAsTyped: boolean }): Promise<Plan | undefined> {
   const { tables, settled } = run;
   while (tables.every(({ owners }) => owners.size > 0)) {
     const owners = tables.flatMap((table) => [...table.owners.keys()]);
@@ -112,8 +113,8 @@ function toQuery(
   { compared, ordered = [] }: Plan,
   { table, queries, names }: PlannedPart,
 ): PartQuery {
-  const found = run.tables.find(({ name }) => name === table);
-  const positions = found && listLayouts(found).positions;
+  const namedTable = run.tables.find(({ name }) => name === table);
+  const positions = namedTable && listLayouts(namedTable).positions;
   const silent = new Set(run.settled.filter(({ gap, reply }) => gap && !reply).map(({ from }) => from));
 
   function sqlFor(source: SelectedSource): string {
@@ -130,7 +131,7 @@ function toQuery(
     (source) => !silent.has(source) && (positions?.has(source) ?? true),
   );
   // The values of `lines` are checked at the asker, because few of them have a mask.
-  return { sources, sqlFor, ...(found && { compared, ordered }) };
+  return { sources, sqlFor, ...(namedTable && { compared, ordered }) };
 }
 
 /** Empty if the statement reads `lines` or `requests`, whose owners only the parts show. */

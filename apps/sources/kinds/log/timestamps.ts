@@ -1,14 +1,21 @@
 /** Reads the time of a log line. Each file has one format, which is chosen from a sample of its lines. */
 
 import { createMinuteReader } from './same-minute.ts';
-import { clearFormats, compileTimeFormat, formats, months } from './time-formats.ts';
+import {
+  clearFormats,
+  compileTimeFormat,
+  formats,
+  monthFirstFormat,
+  months,
+  shortDateFormats,
+} from './time-formats.ts';
 import { fromWallTime, readOffsetMs } from './time-zones.ts';
 
 const jsonTime =
   /"(?:@?timestamp|time(?:_\w+)?|ts|@t|\$?date|asctime|__REALTIME_TIMESTAMP)" ?: ?"?([^"]{10,40})/i;
 const jsonEpoch =
   /"\w{0,30}(?:timestamp|timeUnixNano|timeMillis|epochSecond|started_at)" ?: ?"?([12]\d{9}[\d.]*)/i;
-/** As `docker compose logs` prints it. */
+/** A JSON line behind a service's name, as `docker compose logs` prints it. */
 const prefixedJson = /^[\w.-]{1,64} +\| \{/;
 /** A later time in a line belongs to its message. */
 const headChars = 160;
@@ -17,11 +24,11 @@ const otherHeadChars = 40;
 const timedShareMin = 0.05;
 const dayMs = 86_400_000;
 
-/** What an owner has stated. */
+/** The settings that an owner has stated for reading times. */
 export interface TimeSettings {
   /** For times without a zone. @default the machine's */
   readonly zone?: string | undefined;
-  /** In the notation of strftime. They come before the built-in ones. */
+  /** Time formats in the notation of strftime. They come before the built-in formats. */
   readonly formats?: readonly string[] | undefined;
 }
 
@@ -29,7 +36,7 @@ export interface TimeFormat {
   read(line: string): number | undefined;
   /** The share of the sample's lines that have a time. */
   readonly share: number;
-  /** What the times leave open, and how it is read. */
+  /** The assumptions with which the times are read, such as the time zone if they state none. */
   readonly assumption: string | undefined;
 }
 
@@ -51,7 +58,7 @@ export function chooseTimeFormat(
   if (timed.length === 0 || timed.length < timedShareMin * heads.length) return undefined;
 
   // Any number in `31/12/26` may be the year. The latest reading that is not in the future is the likeliest.
-  const isShort = (pattern: RegExp) => pattern.exec(timed[0]!)?.groups?.isShort !== undefined;
+  const isShort = (pattern: RegExp) => shortDateFormats.includes(pattern) && pattern.test(timed[0]!);
   const readings = ranked
     .filter(
       (reading) =>
@@ -84,7 +91,7 @@ export function chooseTimeFormat(
   return {
     read: (line) => readSameMinute?.(line) ?? readWhole(line),
     share: timed.length / heads.length,
-    assumption: describeAssumption(format.exec(timed[0]!)!.groups!, zone),
+    assumption: describeAssumption(format, format.exec(timed[0]!)!.groups!, zone),
   };
 }
 
@@ -104,9 +111,12 @@ function toMs(parts: Parts | undefined, writtenAtMs: number, zone: string | unde
 
   const month = /\d/.test(parts.month!) ? Number(parts.month) - 1 : months.indexOf(parts.month!) / 3;
   const day = Number(parts.day);
-  const hour = parts.half ? (Number(parts.hour) % 12) + (parts.half === 'PM' ? 12 : 0) : Number(parts.hour);
+  const afternoonHours = parts.half === 'PM' ? 12 : 0;
+  const hour = parts.half ? (Number(parts.hour) % 12) + afternoonHours : Number(parts.hour);
   const minute = Number(parts.minute);
-  if (month < 0 || month > 11 || day < 1 || day > 31 || hour > 23 || minute > 59) return undefined;
+  const isBadDate = month < 0 || month > 11 || day < 1 || day > 31;
+  const isBadTime = hour > 23 || minute > 59;
+  if (isBadDate || isBadTime) return undefined;
 
   const rest = [month, day, hour, minute, Number(parts.second ?? 0), ms] as const;
   function inYear(year: number): number {
@@ -129,13 +139,13 @@ function readTai(digits: string): number {
   );
 }
 
-function describeAssumption(parts: Parts, zone: string | undefined): string | undefined {
+function describeAssumption(format: RegExp, parts: Parts, zone: string | undefined): string | undefined {
   if ((parts.epoch ?? parts.tai) !== undefined) return undefined;
   const assumed = [
     parts.zone === undefined && `the time zone ${zone ?? Intl.DateTimeFormat().resolvedOptions().timeZone}`,
     parts.year === undefined && 'the year of its last change',
-    parts.isAmbiguous !== undefined && 'the month before the day',
-    parts.isShort !== undefined && `the ${Object.keys(parts)[0]} first`,
+    format === monthFirstFormat && 'the month before the day',
+    shortDateFormats.includes(format) && `the ${Object.keys(parts)[0]} first`,
   ].filter(Boolean);
   return assumed.length === 0 ? undefined : `its times were read with ${assumed.join(' and ')}`;
 }

@@ -87,9 +87,9 @@ export async function readPdf(bytes: Buffer, reading: Reading): Promise<Content>
       }
     }
     for (const [what, where] of Map.groupBy(gaps, (gap) => gap.what)) {
-      (/^(pictures|drawings)$/.test(what) ? reading.pictures : reading.missed).add(
-        `${what} on page${where.length > 1 ? 's' : ''} ${listSome(where.map(({ page }) => page))}`,
-      );
+      const gapList = /^(pictures|drawings)$/.test(what) ? reading.pictures : reading.missed;
+      const pageWord = where.length > 1 ? 'pages' : 'page';
+      gapList.add(`${what} on ${pageWord} ${listSome(where.map(({ page }) => page))}`);
     }
     const info: {
       Title?: string;
@@ -147,24 +147,25 @@ async function readPage(pdf: Pdf, number: number, hasImages: boolean, fonts: Set
   const drawn = isPlain(quick.flat().map(({ text }) => text)) ? noDrawing : await readDrawing(page);
   const layers = drawn === noDrawing ? quick : await readLayers(page, content, drawn);
   const texts = layers.flat().map(({ text }) => text);
-  const all = texts.join('');
-  const share = hasImages || all.length < scannedCharsMax ? drawn.pictureShare : 0;
+  const pageText = texts.join('');
+  const share = hasImages || pageText.length < scannedCharsMax ? drawn.pictureShare : 0;
   page.cleanup();
   const decoded = layers.map((layer) =>
     layer.map((fragment) => ({ ...fragment, text: fragment.text.replaceAll(/\p{Cc}/gu, '\ufffd') })),
   );
   const text = { page: number, height: page.getViewport({ scale: 1 }).height, layers: decoded };
-  if (all.length < scannedCharsMax && share > (all === '' ? pictureShare.min : pictureShare.scanMin)) {
+  const scanShareMin = pageText === '' ? pictureShare.min : pictureShare.scanMin;
+  if (pageText.length < scannedCharsMax && share > scanShareMin) {
     return { text, kind: 'scan' };
   }
   if (isGarbled(texts, drawn.glyphs)) return { text, kind: 'text in a font without correct Unicode' };
-  if (all.length < stampCharsMax && drawn.operationCount > drawingOperationsMin) {
+  if (pageText.length < stampCharsMax && drawn.operationCount > drawingOperationsMin) {
     return { text, kind: 'drawings' };
   }
   return {
     text,
     kind:
-      share > pictureShare.min && (share < pictureShare.max || all.length < layerCharsMin)
+      share > pictureShare.min && (share < pictureShare.max || pageText.length < layerCharsMin)
         ? 'pictures'
         : 'text',
   };
@@ -213,9 +214,9 @@ function stackStrips(images: readonly { readonly data: Uint8Array; readonly widt
     const greys = strips.map(({ data }) => {
       const grey = Buffer.alloc(data.length / 4);
       for (let at = 0; at < grey.length; at++) {
-        grey[at] =
-          255 -
-          ((255 - (data[4 * at]! + 2 * data[4 * at + 1]! + data[4 * at + 2]!) / 4) * data[4 * at + 3]!) / 255;
+        const brightness = (data[4 * at]! + 2 * data[4 * at + 1]! + data[4 * at + 2]!) / 4;
+        const alpha = data[4 * at + 3]!;
+        grey[at] = 255 - ((255 - brightness) * alpha) / 255;
       }
       return grey;
     });
