@@ -49,6 +49,13 @@ export function isOfNetwork(error: unknown): boolean {
   return listCauses(error).some((link) => 'code' in link && networkCodes.test(String(link.code)));
 }
 
+/** Whether a connection has ended after it was open, so that its request may have been served. */
+export function isBrokenOff(error: unknown): boolean {
+  return listCauses(error).some((link) => 'code' in link && brokenCodes.includes(String(link.code)));
+}
+
+const brokenCodes = ['ECONNRESET', 'UND_ERR_SOCKET'];
+
 /** Servers state a pause in three forms. @see RFC 9110, 10.2.3 */
 export function readPauseMs(readHeader: ReadHeader, nowMs: number): number | undefined {
   const after = readHeader('retry-after') ?? undefined;

@@ -191,3 +191,32 @@ def test_replies_are_checked() -> None:
     for form in (choice, model):
         with pytest.raises(AmpError):
             form.read("Not yes")
+
+
+async def test_an_llm_call_that_is_lost_with_its_node_is_repeated_and_counted(mesh: Mesh) -> None:
+    prompts: list[str] = []
+    usages: list[Any] = []
+
+    async def answer(prompt: str) -> str:
+        prompts.append(prompt)
+        if len(prompts) > 1:
+            return "Fine."
+        await mesh.until(lambda: not writer._connection.is_up or writer._connection.node != first_node)
+        raise AmpError("AMP-1503", "No node answers.", {"isBrokenOff": True})
+
+    mesh.llm = answer
+    writer = Agent("writer", failover=True)
+
+    @writer.skill(draft)
+    async def write(text: str) -> str:
+        return await writer.llm(text)
+
+    await mesh.start_on(1, writer)
+    first_node = writer._connection.node
+
+    calling = asyncio.ensure_future(mesh.user.call(draft, "Lisbon", on_usage=usages.append))
+    await mesh.until(lambda: prompts)
+    await mesh.kill(1)
+
+    assert await calling == "Fine."
+    assert usages[0].calls == 2

@@ -43,7 +43,8 @@ async def post(origin: str, path: str, body: bytes, headers: Mapping[str, str]) 
         response: Response = await call(send, None)
         return response
     except (OSError, http.client.HTTPException) as error:
-        raise AmpError("AMP-1503", f"No node answers at {origin}: {error}") from None
+        facts = {"isBrokenOff": True} if isinstance(error, ConnectionResetError | http.client.IncompleteRead) else {}
+        raise AmpError("AMP-1503", f"No node answers at {origin}: {error}", facts) from None
     finally:
         # The request's thread may close the socket at the same moment.
         with suppress(OSError):
