@@ -110,6 +110,8 @@ export class InputTry implements CallKeeping {
       },
     );
     this.#record = { ...this.#record, ...ids };
+    // A stored call outlives this runner, so the next one must know that the bill lacks a part. The last record fails too.
+    if (ids.call !== undefined && !this.#isCheap) void Promise.allSettled([this.#storeOpen()]);
     return this.#await(output);
   }
 

@@ -54,7 +54,9 @@ export function drawFaults(random: RandomStream, plan: Plan, staysGentle: boolea
   const faults: Fault[] = [];
   for (const fault of times(3 * faultsMax, draw)) {
     const fits = !staysGentle || isGentle({ ...plan, faults: [...faults, fault] });
-    if (fits && faults.length < count) faults.push(fault);
+    // The guarantees hold while a minority of the clocks is wrong.
+    const isSecondClock = fault.kind === 'clock' && faults.some(({ kind }) => kind === 'clock');
+    if (fits && !isSecondClock && faults.length < count) faults.push(fault);
   }
   return faults.toSorted((a, b) => a.atMs - b.atMs);
 }

@@ -54,7 +54,12 @@ export async function startBatch(simulation: Simulation, plan: BatchPlan): Promi
 
     for (;;) {
       try {
-        return await runs.startBatch(workers.skill, inputs, { name: 'night', budget, concurrency, timeoutMs });
+        return await runs.startBatch(workers.skill, inputs, {
+          name: 'night',
+          budget,
+          concurrency,
+          timeoutMs,
+        });
       } catch (error) {
         if (!isErrorNamed(error, 'nobody-offered') || isGentle(simulation.plan)) throw error;
         await sleep(1_000);

@@ -108,7 +108,8 @@ export class BatchChecks {
     const { skill, timeoutMs, operations } = this.#plan;
 
     for (const { number, state, error } of inputs) {
-      const mayStay = state === 'done' || (state === 'unknown' && (skill === 'pay' || timeoutMs !== undefined));
+      const mayStay =
+        state === 'done' || (state === 'unknown' && (skill === 'pay' || timeoutMs !== undefined));
       if (!mayStay) breach(`a retry leaves an input ${state}`, `input ${number}: ${error}; ${shown.note}`);
     }
 
