@@ -10,7 +10,7 @@ async function expectNoBreach(plan: Plan, advice?: string): Promise<void> {
   expect(Object.fromEntries(await playPlan(plan)), advice).toEqual({});
 }
 
-test.each(listSeeds(1, isGate ? 60 : 200))('seed %i keeps the guarantees', (seed) =>
+test.each(listSeeds(1, isGate ? 40 : 200))('seed %i keeps the guarantees', (seed) =>
   expectNoBreach(drawPlan(seed), `npm run soak -- --replay ${seed}`),
 );
 
