@@ -14,7 +14,9 @@ test.each(listSeeds(1, isGate ? 40 : 200))('seed %i keeps the guarantees', (seed
   expectNoBreach(drawPlan(seed), `npm run soak -- --replay ${seed}`),
 );
 
-test.each(failedPlans)('$name', ({ name, plan }) =>
+const stored = [...failedPlans, ...(isGate ? [] : failedPrograms)];
+
+test.each(stored.map(({ name, plan }) => [name, plan] as const))('%s', (name, plan) =>
   expectNoBreach(plan, `npm run soak -- --replay "${name}"`),
 );
 

@@ -3,7 +3,7 @@ import { randomInt } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
 import { drawPlan } from './plans/draw-plan.ts';
-import { failedPlans } from './plans/failed-plans.ts';
+import { failedPlans, failedPrograms } from './plans/failed-plans.ts';
 import type { Plan } from './plans/plan.ts';
 import { shrinkPlan } from './plans/shrink-plan.ts';
 import { type Breaches, playPlan } from './play-plan.ts';
@@ -26,7 +26,7 @@ function findPlan(name: string): Plan {
   if (/^\d+$/.test(name)) return drawPlan(Number(name));
   if (existsSync(name)) return JSON.parse(readFileSync(name, 'utf8')).plan;
 
-  const stored = failedPlans.find((failed) => failed.name === name);
+  const stored = [...failedPlans, ...failedPrograms].find((failed) => failed.name === name);
   if (stored === undefined) throw new Error(`"${name}" is no seed, no file and no failed plan.`);
   return stored.plan;
 }

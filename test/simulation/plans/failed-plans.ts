@@ -15,7 +15,7 @@ function readPlans(file: string): NamedPlan[] {
   return lines.map((line) => JSON.parse(line));
 }
 
-/** Thin and Python agents can play these too. In them, a replica retires, a budget's holder moves, or a participant stalls. */
+/** These are not shrunk, and thin and Python agents play them too. In them, a replica retires, a budget's holder moves, or a participant stalls. */
 export const failedPrograms = readPlans('failed-programs.jsonl');
 
-export const failedPlans = [...readPlans('failed-plans.jsonl'), ...failedPrograms];
+export const failedPlans = readPlans('failed-plans.jsonl');
