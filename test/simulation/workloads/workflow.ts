@@ -156,7 +156,9 @@ function checkHealthyRun(
     const isRepeated = (task: string) => log.indexOf(task) !== log.lastIndexOf(task);
 
     if (!isUpgraded && [`do ${at}`, `undo ${at}`].some(isRepeated)) breach('a step acts twice', detail);
-    if (shown.end !== 'complete' && log.includes(`done ${at}`) && undoneAt < 0) {
+    // An undo goes only to the replica that has acted, so after an upgrade the run reports that it is missing.
+    const isReported = isUpgraded && shown.steps[at]!.state === 'not undone';
+    if (shown.end !== 'complete' && log.includes(`done ${at}`) && undoneAt < 0 && !isReported) {
       breach('a finished step is not undone', `s${at} of ${detail}`);
     }
     if (undoneAt >= 0 && after.some((earlier) => log.slice(0, undoneAt).includes(`undo ${earlier}`))) {
