@@ -3,6 +3,7 @@ import { defineAgent, defineSkill, type Self } from 'ampmesh/client';
 import { sleep } from '../../../client/connection/index.ts';
 import { fieldsOf } from '../../../protocol/fields-of.ts';
 import { callerNames } from '../callers.ts';
+import { times } from '../plans/draw-program.ts';
 import { type DrawnAgent, evaluate, type Job, type Program } from '../plans/program.ts';
 import type { Simulation, Workload } from '../simulation.ts';
 import { checkEffects } from './check-effects.ts';
@@ -53,13 +54,15 @@ export async function startProgram(
 
   /** At the end, every slot is free. */
   async function checkSlots(): Promise<void> {
+    async function probe(to: string, slotCount: number): Promise<void> {
+      // After a fault, the user's node may not know the agent yet.
+      await mesh.user.call(skills.act, '', { to });
+      await Promise.all(times(slotCount, () => mesh.user.call(skills.act, '', { to, timeoutMs: 950 })));
+    }
+
     const probes = program.agents.flatMap(({ concurrency }, at) => {
       const thin = thinAgents.get(at);
-      return (thin ? [thin] : supervisor.listRunning(`w${at}`)).flatMap(({ did }) =>
-        Array.from({ length: concurrency }, () =>
-          mesh.user.call(skills.act, '', { to: did, timeoutMs: 950 }),
-        ),
-      );
+      return (thin ? [thin] : supervisor.listRunning(`w${at}`)).map(({ did }) => probe(did, concurrency));
     });
     await Promise.all(probes).catch((error: unknown) => history.breach('a slot stays taken', error));
   }
