@@ -6,6 +6,7 @@ import { TaskLedgers } from '../../client/internal.ts';
 import type { QueuedTask } from '../../client/queue/index.ts';
 import { addSpending, findExcess, maxSpending, type Spending } from '../../protocol/budget/spending.ts';
 import { shortenBill } from '../../protocol/models/bill.ts';
+import { addBills } from '../../protocol/models/bill.ts';
 import { nothingSpent } from '../../protocol/models/thinking.ts';
 import type { TaskPayload } from '../../protocol/queue/requests.ts';
 import { BatchBudget } from './batch-budget.ts';
