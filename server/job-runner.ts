@@ -72,13 +72,22 @@ function startRunner(node: RunnerNode, { what, name, onProblem, load }: RunnerIn
 
   function startIfNeeded(): void {
     if (running !== undefined || !node.peer.keeping[`hasOpen${what}`]) return;
+    // Its tasks would reach no worker, so it leaves the runs to the other keepers.
+    if (node.peer.isClockTooFarOff) return startLater();
+
+    clearTimeout(retry);
     running = run().catch((error: Error) => {
       onProblem(error.message);
-      retry = setTimeout(() => {
-        running = undefined;
-        startIfNeeded();
-      }, retryMs).unref();
+      startLater();
     });
+  }
+
+  function startLater(): void {
+    clearTimeout(retry);
+    retry = setTimeout(() => {
+      running = undefined;
+      startIfNeeded();
+    }, retryMs).unref();
   }
 
   const unsubscribe = node.onDetachedWork(startIfNeeded);

@@ -103,6 +103,10 @@ export class ClockOffsets {
     return Math.abs(this.aheadMsOf(node)) > limits.clockSkewMs;
   }
 
+  get isOwnTooFarOff(): boolean {
+    return Math.abs(this.errorMs) > limits.clockSkewMs;
+  }
+
   /** The longest lifetime of an attachment record. On a wrong clock, it spans both that time and the agreed one. */
   get attachmentMsMax(): number {
     return limits.attachmentLifetimeMs + Math.abs(this.errorMs);
