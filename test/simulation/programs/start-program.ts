@@ -60,9 +60,11 @@ export async function startProgram(
       await Promise.all(times(slotCount, () => mesh.user.call(skills.act, '', { to, timeoutMs: 950 })));
     }
 
-    const probes = program.agents.flatMap(({ concurrency }, at) => {
+    const probes = program.agents.flatMap(({ concurrency, nodes }, at) => {
       const thin = thinAgents.get(at);
-      return (thin ? [thin] : supervisor.listRunning(`w${at}`)).map(({ did }) => probe(did, concurrency));
+      // The earlier replicas are retiring.
+      const latest = thin ? [thin] : supervisor.listRunning(`w${at}`).slice(-[nodes].flat().length);
+      return latest.map(({ did }) => probe(did, concurrency));
     });
     await Promise.all(probes).catch((error: unknown) => history.breach('a slot stays taken', error));
   }

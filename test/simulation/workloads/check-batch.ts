@@ -79,10 +79,10 @@ export class BatchChecks {
   /** With healthy workers, only the plan itself keeps an input from being done. */
   checkFirstEnd({ shown, inputs }: SettledBatch, limit: Limit): void {
     const { breach } = this.#simulation;
-    const { timeoutMs, operations, budget, skill } = this.#plan;
+    const { timeoutMs, operations, skill } = this.#plan;
     if (!this.#areWorkersSpared) return;
 
-    const isTight = budget !== undefined && (budget.calls < enough.calls || budget.tokens < enough.tokens);
+    const isTight = this.#isTight;
     const isCancelled = operations.some(({ kind }) => kind === 'cancel');
     const pause = shown.batch.pause?.cause;
     if (pause !== undefined && !(pause === 'budget' && isTight)) {
@@ -117,8 +117,9 @@ export class BatchChecks {
     const isInterrupted =
       timeoutMs !== undefined || (skill !== 'pay' && operations.some(({ kind }) => kind === 'cancel'));
     if (!this.#areWorkersSpared || isInterrupted) return;
-    // The runner itself holds the lease of a durable run.
-    if (forfeited !== undefined && skill !== 'count') {
+    // The runner itself holds the lease of a durable run. And a refused branch ends a handler whose other branch still spends.
+    const mayForfeit = skill === 'count' || (this.#isTight && this.#plan.inputs.some(({ second }) => second));
+    if (forfeited !== undefined && !mayForfeit) {
       breach('a batch with healthy workers forfeits', JSON.stringify(forfeited));
     }
 
@@ -128,6 +129,11 @@ export class BatchChecks {
     if (bill?.calls !== billed.calls || bill.tokens !== billed.tokens) {
       breach('the bill of a batch is wrong', `${JSON.stringify(bill)}, but ${JSON.stringify(billed)}`);
     }
+  }
+
+  get #isTight(): boolean {
+    const { calls, tokens } = this.#plan.budget ?? enough;
+    return calls < enough.calls || tokens < enough.tokens;
   }
 
   get #areWorkersSpared(): boolean {
