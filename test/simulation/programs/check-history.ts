@@ -44,9 +44,10 @@ function checkDeadline(history: History, action: Action): void {
   const { step, startedAt, endedAt, limitMs = Infinity, frame } = action;
   if (action.wasStopped ?? frame.self.signal.aborted) return;
 
-  // A step of a durable run ends only when the keepers have it.
+  // A step of a durable run ends only when the keepers have it. Offers get their whole time once the node is back.
+  const waitsForNode = frame.kind === 'keep' || step.op === 'cast';
   const frozenMs = sumLengths(
-    history.disruptions.filter((fault) => frame.kind === 'keep' || isOneOf(['freeze', 'clock'], fault)),
+    history.disruptions.filter((fault) => waitsForNode || isOneOf(['freeze', 'clock'], fault)),
   );
   const lateMs = (endedAt ?? performance.now()) - startedAt - limitMs;
   // A suspended attempt never continues.
