@@ -2,7 +2,7 @@
 import { type Origin, toRunId } from '../../../protocol/calls/index.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import { type CallRequest, startSpan } from '../../calls/index.ts';
-import { type Agent, makeId } from '../../connection/index.ts';
+import { type Agent, holdDeadline, makeId, unlessAborted } from '../../connection/index.ts';
 import { signalIn } from '../../scope/index.ts';
 import type { Route } from '../calling/call-route.ts';
 import type { Scope } from '../handlers/handler-scope.ts';
@@ -84,8 +84,17 @@ export function routeForRequest(route: Route, init: RequestRouteInit): Route {
     }
   }
 
+  /** The node signs the user's name, and may be away. */
+  function nameUser({ skill, timeoutMs, signal }: CallRequest, user: string | undefined) {
+    const naming = addUser(agent, init.inherited, user);
+    if (user === undefined) return naming;
+
+    const deadline = { what: skill, endsAt: Date.now() + timeoutMs, outcome: 'not-started' } as const;
+    return holdDeadline(agent, deadline, signal ? unlessAborted(naming, signal) : naming);
+  }
+
   return async (request, options) => {
-    const named = await addUser(agent, init.inherited, options.user);
+    const named = await nameUser(request, options.user);
     // Nobody waits for a submitted call.
     const origin = options.isSubmitted ? named && { ...named, listener: undefined } : named;
 
