@@ -2,7 +2,7 @@
 import type { Fault } from '../plans/plan.ts';
 import { agentCount, type Step } from '../plans/program.ts';
 import { findOnlyLostMachine, isGentle } from '../plans/severity.ts';
-import { type Action, chainOf, type Frame, type History, jobOf, pathOf } from './history.ts';
+import { type Action, chainOf, drawnAgentOf, type Frame, type History, jobOf, pathOf } from './history.ts';
 
 /** A request ends so soon after its deadline. */
 const slackMs = 2_000;
@@ -10,6 +10,7 @@ const slackMs = 2_000;
 export function checkFailures(history: History): void {
   for (const culprit of history.culprits) {
     if (isExcused(history, culprit) || hasWaitedTooLong(history, culprit)) continue;
+    if (hasBlockedOwnSlot(history, culprit)) continue;
     history.breach(`fails: ${culprit.step.op}`, `${pathOf(culprit)}: ${culprit.error}`);
   }
 }
@@ -81,4 +82,20 @@ function hasWaitedTooLong({ actions }: History, culprit: Action): boolean {
   const isBlocked = ({ key, startedAt }: Action) =>
     calls.some((call) => call.key === key && call.startedAt < startedAt);
   return calls.some((call) => chainOf(call.parent).includes(culprit) && isBlocked(call));
+}
+
+/** docs/reference/calls.md warns of this: a stream's loop opens a second stream at the same agent, which has one slot. */
+function hasBlockedOwnSlot(history: History, culprit: Action): boolean {
+  const findWorker = ({ id }: Action) => history.orders.get(id)?.runs[0];
+  const streams = history.actions.filter(
+    ({ step, frame }) => step.op === 'stream' && frame === culprit.frame,
+  );
+
+  return streams.some((inner) => {
+    const worker = findWorker(inner);
+    if (worker === undefined || drawnAgentOf(history, worker)?.concurrency !== 1) return false;
+
+    const outers = chainOf(inner.parent).filter((outer) => streams.includes(outer));
+    return outers.some((outer) => outer === culprit && findWorker(outer)?.self.name === worker.self.name);
+  });
 }
