@@ -5,7 +5,7 @@ import type { QueueLink } from '../../client/internal.ts';
 import { TaskLedgers } from '../../client/internal.ts';
 import type { QueuedTask } from '../../client/queue/index.ts';
 import { addSpending, findExcess, maxSpending, type Spending } from '../../protocol/budget/spending.ts';
-import { shortenBill } from '../../protocol/models/bill.ts';
+import { addBills, shortenBill } from '../../protocol/models/bill.ts';
 import { nothingSpent } from '../../protocol/models/thinking.ts';
 import type { TaskPayload } from '../../protocol/queue/requests.ts';
 import { BatchBudget } from './batch-budget.ts';
@@ -47,11 +47,14 @@ export async function loadBatch(link: QueueLink, task: BatchTask, tally: BatchTa
   }
 
   const orphans = tally.listUnfinished().filter(([, { open }]) => open?.keeper === undefined);
+  // Only the lost runner knew what those calls have spent.
+  const unseen = { ...nothingSpent, byAgent: {}, unknown: [task.value.skill] };
   await Promise.all(
     orphans.map(async ([number, record]) => {
-      const ended = endOrphan(record, wish.round);
+      const ended = endOrphan({ ...record, bill: addBills(record.bill, unseen) }, wish.round);
       await storeRecord(link, task, number, ended);
       tally.set(number, ended);
+      tally.addBill(unseen);
     }),
   );
 

@@ -25,6 +25,16 @@ async def test_the_last_tokens_do_not_end_the_calls() -> None:
         tab.account = Mock(uses={"calls": count, "tokens": 2_000, "cost": 0})
 
 
+@with_fake_clock
+async def test_a_closed_tab_asks_for_no_lease() -> None:
+    connection = Mock()
+    tab = Tab(connection, {"ceiling": {"calls": 0}}, Mock(), {})
+    tab.close()
+
+    assert tab.judge(None) == "wait"
+    connection.spawn.assert_not_called()
+
+
 @pytest.mark.parametrize(
     ("is_tight", "step", "kept_tokens"),
     [(True, "end", 0), (True, "failed", 0), (True, "alive", 4_000), (False, "end", 4_000), (False, "failed", 4_000)],

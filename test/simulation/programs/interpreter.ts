@@ -9,9 +9,9 @@ import {
   type SkillWork,
   type Usage,
 } from 'ampmesh/client';
-import { sleep } from '../../../../client/connection/index.ts';
-import { fieldsOf } from '../../../../protocol/fields-of.ts';
-import { agentCount, evaluate, type Step } from './draw-program.ts';
+import { sleep } from '../../../client/connection/index.ts';
+import { fieldsOf } from '../../../protocol/fields-of.ts';
+import { agentCount, evaluate, type Step } from '../plans/program.ts';
 import { type Action, chainOf, drawnAgentOf, type Frame, type History, pathOf } from './history.ts';
 import { RequestSteps } from './request-steps.ts';
 
@@ -355,10 +355,7 @@ export class Interpreter {
 
     const count = this.#countVerdicts(action, key) + 1;
     this.#verdictCounts.set(action.id + key, count);
-    if (
-      count > this.#history.orders.get(action.id + key)!.runs.length &&
-      !this.#history.program.faults.length
-    ) {
+    if (count > this.#history.orders.get(action.id + key)!.runs.length && !this.#history.plan.faults.length) {
       this.#history.breach('a result is checked twice', pathOf(action));
     }
     return count > refusalCount;

@@ -1,37 +1,39 @@
-/** A job may fail only if work that it cannot repeat elsewhere has met a lasting fault. */
-import { agentCount, type Fault, type Step } from './draw-program.ts';
-import { type Action, chainOf, type Frame, type History, jobOf, pathOf } from './history.ts';
+/** No job fails in a gentle plan. If one machine is lost, only a job fails whose work has no substitute. */
+import type { Fault } from '../plans/plan.ts';
+import { agentCount, type Step } from '../plans/program.ts';
+import { findOnlyLostMachine, isGentle } from '../plans/severity.ts';
+import { type Action, chainOf, drawnAgentOf, type Frame, type History, jobOf, pathOf } from './history.ts';
 
 /** A request ends so soon after its deadline. */
 const slackMs = 2_000;
-/** No work fails for a stall that is shorter than the time after which a machine counts as lost. */
-const shortStallMs = 15_000;
 
 export function checkFailures(history: History): void {
   for (const culprit of history.culprits) {
     if (isExcused(history, culprit) || hasWaitedTooLong(history, culprit)) continue;
+    if (hasBlockedOwnSlot(history, culprit)) continue;
     history.breach(`fails: ${culprit.step.op}`, `${pathOf(culprit)}: ${culprit.error}`);
   }
 }
 
 function isExcused(history: History, culprit: Action): boolean {
-  const fault = history.hardFault;
-  if (fault === undefined) return false;
+  const { plan, disruptions } = history;
+  if (disruptions.length === 0) return false;
 
   // A broadcast is best effort.
   if (culprit.step.op === 'cast') return true;
-  if ((fault.kind === 'freeze' || fault.kind === 'cut') && fault.forMs <= shortStallMs) {
-    return hasOutlastedVote(history, culprit, fault);
-  }
+  if (isGentle(plan)) return disruptions.some((fault) => hasOutlastedVote(history, culprit, fault));
+
+  const lost = findOnlyLostMachine(plan);
+  if (lost === undefined) return true;
 
   const failed = history.actions.filter(
     (action) => jobOf(action) === jobOf(culprit) && (action.error || !action.endedAt),
   );
-  return failed.some((action) => hasNoSubstitute(history, action, fault));
+  return failed.some((action) => hasNoSubstitute(history, action, lost));
 }
 
 /** A vote has waited until its deadline for a voter whose only machine has stalled for as long. */
-function hasOutlastedVote({ program }: History, vote: Action, { target, forMs }: Fault): boolean {
+function hasOutlastedVote({ program }: History, vote: Action, { node: target, forMs }: Fault): boolean {
   const { step, error, startedAt, endedAt, ballotsMs = Infinity } = vote;
   if (forMs < ballotsMs || endedAt! - startedAt < ballotsMs) return false;
 
@@ -39,11 +41,7 @@ function hasOutlastedVote({ program }: History, vote: Action, { target, forMs }:
   return step.voters!.some((at) => isStalled(at) && String(error).includes(`missing ['w${at}']`));
 }
 
-function hasNoSubstitute(
-  { program, orders }: History,
-  { id, step, frame }: Action,
-  { target }: Fault,
-): boolean {
+function hasNoSubstitute({ program, orders }: History, { id, step, frame }: Action, target: number): boolean {
   const machinesOf = (at: number) => [program.agents[at % agentCount]!.nodes].flat();
   const isHit = (at: number) => machinesOf(at).includes(target);
   const indexOf = ({ self }: Frame) => Number(self.name.slice(1));
@@ -84,4 +82,20 @@ function hasWaitedTooLong({ actions }: History, culprit: Action): boolean {
   const isBlocked = ({ key, startedAt }: Action) =>
     calls.some((call) => call.key === key && call.startedAt < startedAt);
   return calls.some((call) => chainOf(call.parent).includes(culprit) && isBlocked(call));
+}
+
+/** docs/reference/calls.md warns of this: a stream's loop opens a second stream at the same agent, which has one slot. */
+function hasBlockedOwnSlot(history: History, culprit: Action): boolean {
+  const findWorker = ({ id }: Action) => history.orders.get(id)?.runs[0];
+  const streams = history.actions.filter(
+    ({ step, frame }) => step.op === 'stream' && frame === culprit.frame,
+  );
+
+  return streams.some((inner) => {
+    const worker = findWorker(inner);
+    if (worker === undefined || drawnAgentOf(history, worker)?.concurrency !== 1) return false;
+
+    const outers = chainOf(inner.parent).filter((outer) => streams.includes(outer));
+    return outers.some((outer) => outer === culprit && findWorker(outer)?.self.name === worker.self.name);
+  });
 }
