@@ -1,4 +1,5 @@
 /** Two people's batches on three real nodes, with `kill -9` of the command, the runner, a worker and a keeper. */
+import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { until } from '../../harness/nodes.ts';
 import { listStores } from '../../node/queues/stores.ts';
@@ -18,7 +19,8 @@ test.each(await listStores())(
     const callsOf = (name: string) => provider.calls.filter(({ text }) => text.startsWith(name)).length;
     const afterMore = (more: number, before = callsOf('ada')) => until(() => callsOf('ada') >= before + more);
 
-    const worker = await office.startWorker();
+    // With the key of the same home, the second worker would replace the first.
+    const worker = await office.startWorker({ AMPMESH_HOME: join(office.folder, 'killed') });
     await office.startWorker();
     const [command] = Object.entries(people).map(([name, person]) => {
       office.write(`${name}.txt`, Array.from({ length: count }, (_, at) => `${name}-${at}\n`).join(''));
@@ -29,7 +31,7 @@ test.each(await listStores())(
     await afterMore(10);
     command!.child.kill('SIGKILL');
     await afterMore(10);
-    worker.kill('SIGKILL');
+    expect(worker.kill('SIGKILL')).toBe(true);
 
     // The first node serves the model and the workers, and its ledger is the one under test.
     for (const at of [1, 2]) {

@@ -16,8 +16,17 @@ import { openSharedVenv } from '../../python/venv.ts';
 
 export type Office = Awaited<ReturnType<typeof openOffice>>;
 
-/** @param callsPerSecond above this many calls in a second, the provider answers 429 */
-export async function openOffice(nodeCount: number, kind: WorkStoreKind = 'raft', callsPerSecond = Infinity) {
+interface ProviderTerms {
+  /** Above this many calls in a second, the provider answers 429. */
+  readonly callsPerSecond?: number;
+  readonly slotCount?: number;
+}
+
+export async function openOffice(
+  nodeCount: number,
+  kind: WorkStoreKind = 'raft',
+  { callsPerSecond = Infinity, slotCount }: ProviderTerms = {},
+) {
   const mesh = nodesAsProcesses();
   const { folder } = mesh;
   const store = await openStore(kind, folder);
@@ -77,7 +86,8 @@ export async function openOffice(nodeCount: number, kind: WorkStoreKind = 'raft'
   });
   await once(server.listen(0, '127.0.0.1'), 'listening');
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/v1`;
-  const sharing = begin(['models', 'share', url, '--name', 'provider', '--price', '1,2']);
+  const slots = slotCount === undefined ? [] : ['--concurrency', String(slotCount)];
+  const sharing = begin(['models', 'share', url, '--name', 'provider', '--price', '1,2', ...slots]);
   const isListed = async () =>
     (await (await request('GET /v1/models', first!.agentToken)).text()).includes('scripted');
   await until(async () => {

@@ -6,7 +6,7 @@ const count = 2_000;
 const perSecond = 6;
 
 test('no input of a batch fails at a provider that limits the rate', { timeout: 900_000 }, async () => {
-  const office = await openOffice(1, 'raft', perSecond);
+  const office = await openOffice(1, 'raft', { callsPerSecond: perSecond });
   onTestFinished(office.stop);
   await office.startWorker();
   office.write('invoices.txt', Array.from({ length: count }, (_, at) => `${at}\n`).join(''));

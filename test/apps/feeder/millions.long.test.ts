@@ -28,7 +28,7 @@ test('two million inputs are each in the folder once, and memory and disks stay 
 
 test('20,000 inputs with an LLM keep their budget, and a killed handler’s calls are in the bill', async () => {
   const { billedCount, seconds } = await runThroughKills(
-    { skill: 'ponder', count: 20_000, shardSize: 1_000, concurrency: 64 },
+    { skill: 'ponder', count: 20_000, shardSize: 1_000, concurrency: 256 },
     print,
   );
   print({ billedCount, seconds });

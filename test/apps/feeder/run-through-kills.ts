@@ -47,7 +47,7 @@ export async function runThroughKills(
   { skill, count, shardSize, concurrency }: KillTrial,
   onSample?: (sample: Sample) => void,
 ) {
-  const office = await openOffice(3);
+  const office = await openOffice(3, 'raft', { slotCount: concurrency });
   onTestFinished(office.stop);
   const { mesh, provider } = office;
   const out = join(office.folder, 'out');
@@ -58,8 +58,10 @@ export async function runThroughKills(
     );
   }
 
-  const startWorker = () => office.startWorker({}, '', import.meta.dirname);
-  const workers = [await startWorker(), await startWorker()];
+  // A home has one key for each name, and a second process with that key would replace the first.
+  const startWorker = (home: string) =>
+    office.startWorker({ AMPMESH_HOME: join(office.folder, home) }, '', import.meta.dirname);
+  const workers = [await startWorker('killed'), await startWorker('lasting')];
   const budget = skill === 'ponder' ? 0.8 * count : undefined;
   const line = `call ${skill} --each in --name large --out out --shard-size ${shardSize} --concurrency ${concurrency}`;
   const words = `${line}${budget ? ` --budget calls=${budget}` : ''}`.split(' ');
@@ -73,7 +75,7 @@ export async function runThroughKills(
   let id: string | undefined;
 
   async function look(): Promise<number> {
-    await sleep(250);
+    await sleep(Math.min(2_000, count / 5));
     id ??= (await runs.list(['batch']))[0]?.id;
     if (id === undefined) return 0;
 
@@ -136,8 +138,8 @@ export async function runThroughKills(
   await mesh.restart(runner);
 
   await untilDone(0.4);
-  workers[0]!.kill('SIGKILL');
-  await startWorker();
+  expect(workers[0]!.kill('SIGKILL')).toBe(true);
+  await startWorker('killed');
 
   await untilDone(0.55);
   feeder.child.kill('SIGKILL');
