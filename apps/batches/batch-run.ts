@@ -33,6 +33,8 @@ const parkedMax = 1_000;
 const stillMs = 15_000;
 /** After this time without an accepted LLM call, an outage is a pause. The running inputs are then its probes. */
 const outageMs = 120_000;
+/** So many inputs may wait for the CPU of a node or a worker, which nothing reports. A skill that always hangs must still fail. */
+const crowd = { size: 1_000, triesMax: 3 };
 const tickMs = 1_000;
 /** An input that takes less, and calls no LLM, is cheaper to repeat than to record. */
 const cheapMs = 1_000;
@@ -51,6 +53,8 @@ export class BatchRun implements ServiceWatch {
   /** The inputs that run or are being recorded, and those of them that only wait for a stored call. */
   #busyCount = 0;
   #parkedCount = 0;
+  /** When a crowd of inputs last ran. */
+  #crowdedAt = -Infinity;
   /** The batch has paused for a fault that may last, so one input runs alone until something succeeds. */
   #isProbing: boolean;
   #isCheap = false;
@@ -95,7 +99,8 @@ export class BatchRun implements ServiceWatch {
     const { window, budget, tally } = this.#init;
     const slowest = this.#running.values().take(slowestMax);
     let { limit } = window;
-    if (!budget.mayStartInput() && !window.isQueueing) limit = 'budget';
+    // A shard without a share leases none of the budget.
+    if (window.size > 0 && !budget.mayStartInput() && !window.isQueueing) limit = 'budget';
     if (tally.counts.waiting === 0) limit = 'inputs';
 
     return {
@@ -231,6 +236,7 @@ export class BatchRun implements ServiceWatch {
 
   #track(work: Promise<void>): void {
     this.#busyCount += 1;
+    if (this.#busyCount - this.#parkedCount > crowd.size) this.#crowdedAt = Date.now();
     work
       .catch((error: unknown) => this.#errors.push(error))
       .finally(() => {
@@ -279,13 +285,14 @@ export class BatchRun implements ServiceWatch {
   #judge(current: InputTry, thrown: unknown, { wasRefused }: TryEnd) {
     const { signal, tally, window } = this.#init;
     const { earlier, mayRepeat } = current;
+    const wasInCrowd = current.startedAt <= this.#crowdedAt && earlier.tries + 1 < crowd.triesMax;
     const verdict = judgeFailure(thrown, {
       earlier,
       mayRepeat,
       wasRefused,
       isCancelled: signal.aborted,
       isServed: this.#absence === undefined,
-      isCrowded: window.isCrowded(this.#busyCount),
+      isCrowded: wasInCrowd || window.isCrowded(this.#busyCount),
       doneCount: tally.counts.done,
     });
 

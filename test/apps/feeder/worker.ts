@@ -13,6 +13,7 @@ const input = z.object({
 });
 const output = z.object({ twice: z.int() });
 const isBroken = (fails = false) => fails && !existsSync(`${log}.repaired`);
+const delayed = new Set<number>();
 let runningCount = 0;
 
 /** It has effects, and filters out every tenth input. Each line has the id, and the inputs that ran at that time. */
@@ -31,13 +32,20 @@ const mail = defineSkill({
   return id % 10 === 0 ? null : { twice: 2 * id };
 });
 
+/** `ms` delays only the first try of an input. */
 const double = defineSkill({
   name: 'double',
   description: 'Doubles a number',
   input,
   output,
   readOnly: true,
-}).handle(({ id }) => ({ twice: 2 * id }));
+}).handle(async ({ id, ms }) => {
+  if (ms !== undefined && !delayed.has(id)) {
+    delayed.add(id);
+    await sleep(ms);
+  }
+  return { twice: 2 * id };
+});
 
 const ponder = defineSkill({
   name: 'ponder',
@@ -47,6 +55,19 @@ const ponder = defineSkill({
   readOnly: true,
 }).handle(async ({ id }, self) => {
   await self.llm(`Double ${id}`);
+  return { twice: 2 * id };
+});
+
+const converse = defineSkill({
+  name: 'converse',
+  description: 'Holds a dialogue of two turns with an LLM',
+  input,
+  output,
+  readOnly: true,
+}).handle(async ({ id }, self) => {
+  const question = { role: 'user', content: `${id}. ${'Which option follows? '.repeat(45)}` } as const;
+  const answer = { role: 'assistant', content: await self.llm([question], { model: 'talker' }) } as const;
+  await self.llm([question, answer, { role: 'user', content: 'Why?' }], { model: 'talker' });
   return { twice: 2 * id };
 });
 
@@ -62,5 +83,5 @@ const book = defineSkill({
   return { twice: 2 * id };
 });
 
-await startAgents([defineAgent({ name: 'clerk', skills: [mail, double, ponder, book] })]);
+await startAgents([defineAgent({ name: 'clerk', skills: [mail, double, ponder, converse, book] })]);
 console.log('ready');
