@@ -38,7 +38,7 @@ export function addCommand(program: Command): void {
     )
     .option(
       '--data <folder>',
-      'folder with labelled data for the benchmarks "discovery" and "recorded", with files for "masking", or with Temporal\'s SDK installed for "batches"',
+      'folder with labelled data for the benchmarks "discovery" and "recorded", with files for "masking", with Temporal\'s SDK installed for "batches", or a Python environment with the gateways of "llm-calls"',
     )
     .addOption(
       new Option('--size <size>', 'size of the workload. "tiny" only checks that the benchmark works')
@@ -51,11 +51,11 @@ export function addCommand(program: Command): void {
     )
     .option(
       '--release <folder>',
-      'clone or installed package of another release, which the benchmark "teams" measures in the same run',
+      'clone or installed package of another release, which the benchmarks "teams" and "llm-calls" measure in the same run',
     )
     .option(
       '--part <names>',
-      'parts of the benchmarks "operations", "pool", "recorded" and "stepped" to run, separated by commas (default: all)',
+      'parts of the benchmarks "llm-calls", "operations", "pool", "recorded" and "stepped" to run, separated by commas (default: all)',
     )
     .option('--plot <file>', 'SVG file for the plot of the benchmark "pool"')
     .option('--json', 'print the result as JSON on the last line')

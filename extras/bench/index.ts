@@ -13,15 +13,15 @@ export type BenchSize = (typeof benchSizes)[number];
 export interface BenchFlags {
   /** @default 'normal' */
   readonly size?: BenchSize | undefined;
-  /** A folder with labelled data, for `discovery`, `masking` and `recorded`, or with Temporal's SDK for `batches`. */
+  /** A folder with labelled data, for `discovery`, `masking` and `recorded`, or with the rivals of `batches` and `llm-calls`. */
   readonly data?: string | undefined;
   /** Example requests for `discovery`: a file, or `examples.jsonl` in the data folder. */
   readonly examples?: string | true | undefined;
-  /** The folder of another release to compare with, for `teams`. */
+  /** The folder of another release to compare with, for `teams` and `llm-calls`. */
   readonly release?: string | undefined;
   /** A file for the SVG plot of `pool`. */
   readonly plot?: string | undefined;
-  /** The parts of `operations`, `pool`, `recorded` or `stepped` to run, separated by commas. */
+  /** The parts of `llm-calls`, `operations`, `pool`, `recorded` or `stepped` to run, separated by commas. */
   readonly part?: string | undefined;
   /** One line of progress for people. */
   readonly progress?: ((line: string) => void) | undefined;
@@ -65,6 +65,10 @@ export const benches: Readonly<Record<string, Bench>> = {
     about: 'tokens a second of simulated GPUs under a batch with no option, against a central router',
     run: async (flags) =>
       (await import('./pool/pool.ts')).runPoolBench({ ...flags, ...ifTiny(flags, { part: 'agents' }) }),
+  },
+  'llm-calls': {
+    about: 'CPU time of a warm call to a shared model, against another release, LiteLLM and sglang-router',
+    run: async (flags) => (await import('./llm-calls/llm-calls.ts')).runLlmCallsBench(flags),
   },
   queries: {
     about:

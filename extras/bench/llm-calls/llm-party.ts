@@ -1,0 +1,23 @@
+/** The TypeScript agent of `bench llm-calls`. One input makes all calls of a round, so the cost of an input does not count. */
+import type { NodeAddress } from '../../../client.ts';
+import { listReleases } from '../releases.ts';
+import { type CallOrder, makeCalls, makePrompt, postPrompt } from './make-calls.ts';
+import { model } from './mock-server.ts';
+
+const { node, release }: { node: NodeAddress; release?: string } = JSON.parse(process.argv[2]!);
+const { defineAgent, defineSkill, startAgents } = (await listReleases(release)).at(-1)!.client;
+
+const skill = defineSkill({ name: 'typescript', description: 'Calls an LLM', readOnly: true }).handle(
+  async (text, self) => {
+    const order: CallOrder = JSON.parse(text);
+    const client = self.modelClient();
+
+    await makeCalls(order, () =>
+      order.kind === 'llm' ? self.llm(makePrompt(), { model }) : postPrompt(client, order.kind),
+    );
+    return '';
+  },
+);
+
+await startAgents([defineAgent({ name: 'typescript', skills: [skill] })], { nodes: [node] });
+console.log('{}');
