@@ -202,22 +202,6 @@ test('all shards have one budget and one bill, and a pause writes the results so
   expect(JSON.parse(usage.stdout)).toMatchObject([{ run: id, calls: 70 }]);
 });
 
-test('a shard that waits for its turn does not make an ample budget the limit of its run', async () => {
-  writeRows(at('ample.jsonl'), listIds(40), (id: number) => ({ hangs: id % 8 === 3 }));
-  const { child } = office.begin(
-    'call mail --each ample.jsonl --name ample --out ample --shard-size 8 --concurrency 2 --budget calls=999'.split(
-      ' ',
-    ),
-  );
-  await until(() => office.listStarts().length === 6);
-
-  await expect
-    .poll(async () => (await show('ample')).batch, { interval: 1_000 })
-    .toMatchObject({ counts: { done: 4, running: 2 }, limit: 'option' });
-  child.kill('SIGKILL');
-  await succeed('run delete ample');
-});
-
 test('a cancellation stops every shard, a retry does the rest, and a deletion leaves the folder', async () => {
   writeRows(at('long.jsonl'), listIds(60), () => ({ ms: 400 }));
   const { child } = office.begin(
@@ -288,4 +272,20 @@ test('only its owner can lease the head of a run, and that gives no other task',
   expect((await other.call('finish', { tasks })).items).toMatchObject([{ refused: 'lost' }]);
   await expect(own.call('claim', { stage: 'batch' })).rejects.toMatchObject({ code: 'AMP-1212' });
   await expect(own.call('finish', { tasks, claim: 1 })).rejects.toMatchObject({ code: 'AMP-1212' });
+});
+
+// It comes last, because its run stays open.
+test('a shard that waits for its turn does not make an ample budget the limit of its run', async () => {
+  writeRows(at('ample.jsonl'), listIds(40), (id: number) => ({ hangs: id % 8 === 3 }));
+  const { child } = office.begin(
+    'call mail --each ample.jsonl --name ample --out ample --shard-size 8 --concurrency 2 --budget calls=999'.split(
+      ' ',
+    ),
+  );
+  await until(() => office.listStarts().length === 6);
+
+  await expect
+    .poll(async () => (await show('ample')).batch, { interval: 1_000 })
+    .toMatchObject({ counts: { done: 4, running: 2 }, limit: 'option' });
+  child.kill('SIGKILL');
 });
