@@ -15,8 +15,9 @@ const writeEvent = (fields: object) =>
 const writeDelta = (delta: object, reason: string | null) =>
   writeEvent({ choices: [{ index: 0, delta, finish_reason: reason }] });
 
-const token = writeDelta({ content: 'tok ' }, null);
-const streamEnd = `${token}${writeDelta({}, 'stop')}${writeEvent({ choices: [], usage })}data: [DONE]\n\n`;
+/** LiteLLM ends a stream that repeats one token. */
+const tokens = ['tok ', 'tok,'].map((content) => writeDelta({ content }, null));
+const streamEnd = `${tokens[1]}${writeDelta({}, 'stop')}${writeEvent({ choices: [], usage })}data: [DONE]\n\n`;
 
 /** Resolves with its origin. */
 export async function startMockServer(endings: Endings, tokenMs: number): Promise<string> {
@@ -27,7 +28,7 @@ export async function startMockServer(endings: Endings, tokenMs: number): Promis
     for (const [response, count] of tokensLeft) {
       if (count > 1) {
         tokensLeft.set(response, count - 1);
-        response.write(token);
+        response.write(tokens[count % 2]);
       } else {
         tokensLeft.delete(response);
         response.end(streamEnd);

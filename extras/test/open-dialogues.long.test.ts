@@ -5,11 +5,11 @@ import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
-import { readCpuMs, round } from '../../../extras/bench/report.ts';
-import { type NodeProcess, readResidentBytes } from '../../../node/local/spawn-node.ts';
-import { createProvider } from '../../client/requests/scripted-provider.ts';
-import { listIds, writeRows } from '../feeder/run-files.ts';
-import { openOffice, readLines } from './office.ts';
+import { type NodeProcess, readResidentBytes } from '../../node/local/spawn-node.ts';
+import { openOffice, readLines } from '../../test/apps/batches/office.ts';
+import { listIds, writeRows } from '../../test/apps/feeder/run-files.ts';
+import { createProvider } from '../../test/client/requests/scripted-provider.ts';
+import { readCpuMs, round } from '../bench/report.ts';
 
 const openCount = Number(process.env.DIALOGUES_COUNT ?? 10_000);
 const turnCount = 2;
@@ -62,7 +62,11 @@ test('10,000 dialogues are open at once, none is lost, and each costs the runner
   const listShared = async () => (await office.request('GET /shared-models', runner.token)).json();
   while ((await listShared()).length <= servers.urls.length) await sleep(1_000);
 
-  const worker = await office.startWorker(variablesOf(near), '', join(import.meta.dirname, '../feeder'));
+  const worker = await office.startWorker(
+    variablesOf(near),
+    '',
+    join(import.meta.dirname, '../../test/apps/feeder'),
+  );
   const pids = { runner: runner.pid, near: near.pid, far: far.pid, worker: worker.pid! };
   const readAll = (read: (pid: number) => number) => Object.values(pids).map(read);
   function measure(title: string, read: (pid: number) => number, count: number) {
