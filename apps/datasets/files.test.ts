@@ -18,7 +18,7 @@ function makeFolder(...names: string[]): string {
 }
 
 test.each([
-  ['', ['a-2.csv', 'a-10.csv', 'deep/b.jsonl.gz'], 1],
+  ['', ['a-2.csv', 'a-10.csv', 'deep/b.jsonl.gz'], 2],
   ['*.csv', ['a-2.csv', 'a-10.csv'], 0],
   ['**/*.jsonl*', ['_temporary/c.jsonl', 'deep/b.jsonl.gz'], 0],
   ['README.md', ['README.md'], 0],
@@ -69,4 +69,15 @@ test('Ctrl-C during a write leaves the old file, and no draft', async () => {
   expect(await once(child, 'exit')).toEqual([null, 'SIGINT']);
   expect(readdirSync(folder)).toEqual(['out.jsonl']);
   expect(readFileSync(join(folder, 'out.jsonl'), 'utf8')).toBe('old');
+});
+
+test('a folder of several formats gets a note, whose pattern names the most frequent one', () => {
+  const folder = makeFolder('a.csv', 'b.parquet', 'deep/c.parquet');
+  const notes: string[] = [];
+  const list = (source: string) =>
+    listInputFiles(source, { onNote: (note) => notes.push(note) }).map((file) => relative(folder, file));
+
+  expect(list(folder)).toEqual(['a.csv', 'b.parquet', 'deep/c.parquet']);
+  const [, pattern] = notes[0]!.split('"');
+  expect(list(pattern!)).toEqual(['b.parquet', 'deep/c.parquet']);
 });
