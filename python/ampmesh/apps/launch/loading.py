@@ -27,9 +27,9 @@ def load_agents(paths: list[str]) -> list[Agent]:
     for path in paths:
         for value in vars(_import_file(Path(path))).values():
             if isinstance(value, dict):
-                listed = value.values()
+                listed = list(value.values())
             else:
-                listed = value if isinstance(value, list | tuple) else [value]
+                listed = list(value) if isinstance(value, list | tuple) else [value]
             agents.update((member, None) for member in listed if isinstance(member, Agent))
 
     if not agents:
