@@ -55,7 +55,7 @@ export interface MachinesExplain {
   readonly gap?: string | undefined;
   /** The machines that are not listed because they have a copied key. `gap` names them. */
   readonly copyCount?: number | undefined;
-  /** The missing copies are the only reason for `gap`, so a search finds nothing more. */
+  /** The list lacks only machines with a copied key, so searching the mesh would find no further machine. */
   readonly lacksOnlyCopies?: boolean | undefined;
   /** The `filter.after` of the next page. */
   readonly next?: string | undefined;

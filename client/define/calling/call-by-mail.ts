@@ -32,7 +32,8 @@ export async function toContent(
   error?: CallError,
 ): Promise<TeamContent> {
   const encoded = await encodeValue(what, value);
-  const [[path, type] = []] = encoded.types?.filter(([, typeName]) => readsText || typeName !== 'date') ?? [];
+  const firstTypedField = encoded.types?.find(([, typeName]) => readsText || typeName !== 'date');
+  const [path, type] = firstTypedField ?? [];
   if (path !== undefined && !readsText) {
     const text = `${what} is invalid: ${path.join('.')}: only a call to an agent with typed skills can carry the type ${type}.`;
     throw new AmpError('AMP-1005', text, { path: path.join('.') });

@@ -23,8 +23,8 @@ export function openAgentProbe(socket: WebSocket, { isWorking, onAwake }: AgentP
   let answersPings = false;
   let isPingOpen = false;
   /**
-   * Whether the agent reads frames while a handler runs. If it wakes up after it was taken for frozen, it only had
-   * a blocking handler.
+   * A `concurrent` agent reads frames while a handler runs, and a `blocking` agent does not. An agent that seemed
+   * frozen, and then answers again, counts as `blocking`.
    */
   let style: 'unknown' | 'concurrent' | 'blocking' = 'unknown';
   let silentWorkMs = 0;

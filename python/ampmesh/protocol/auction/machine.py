@@ -260,7 +260,7 @@ class AuctionMachine:
         return [CloseBidding(bids_by_lot, self.bids.list_missing())]
 
     def _divide(self, groups: Sequence[_Group], bids_by_lot: dict[str, list[Bid]]) -> None:
-        """Gives each favourite its own lane, so that its parts do not wait behind the parts of a busy bidder."""
+        """Puts the parts into one lane for each preferred bidder, so that a busy bidder delays only its own parts."""
         if len(groups) <= FRONT_MAX:
             return
         self._waiting.clear()
