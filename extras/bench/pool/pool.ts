@@ -55,7 +55,14 @@ export async function runPoolBench({
     const { central, leastLoaded, openPerServer } = runBaselines(trial, open);
 
     const chats = timeChats(trial);
-    const mesh = await runOnMesh(trial, { dialogueCount: countDialogues(trial, central), ...chats.hooks });
+    const mesh = await runOnMesh(trial, {
+      ...chats.hooks,
+      dialogueCount: countDialogues(trial, central),
+      onProgress(rates) {
+        const { x: second, y: rate } = smooth(rates).at(-1)!;
+        progress?.(`${name}: ${Math.round(rate)} tokens a second for each GPU, after ${second} s`);
+      },
+    });
 
     for (const [router, rates] of Object.entries({ mesh, central, leastLoaded })) {
       figures[`${name}.${router}`] = Math.round(findSteadyRate(rates));

@@ -3,10 +3,11 @@ import { batchLimits } from '../../../apps/batches/stored-batch.ts';
 import type { RunShown } from '../../../apps/runs/index.ts';
 import { defineAgent, defineSkill, type LlmMessage, openRuns } from '../../../index.ts';
 import { charsPerToken } from '../../../sim/model-servers/prefix-cache.ts';
-import { type TestMesh, testMesh } from '../../../testing/index.ts';
+import { type SimulatedModel, type TestMesh, testMesh } from '../../../testing/index.ts';
 import { describeGpu, planDialogue, type Trial } from './jobs.ts';
 
 const gpusPerMachine = 8;
+const progressSeconds = 10;
 const converse = defineSkill({ name: 'converse', description: 'Holds a dialogue', readOnly: true });
 
 export const toText = (start: string, tokens: number) => start.padEnd(tokens * charsPerToken, ' so it is');
@@ -49,10 +50,13 @@ export interface MeshInit {
   /** They run before the batch, and beside it. */
   before(mesh: TestMesh): Promise<void>;
   beside(mesh: TestMesh): Promise<void>;
+  /** Called every ten virtual seconds, with the tokens for each GPU and second so far. */
+  onProgress?(rates: readonly number[]): void;
 }
 
 /** Resolves with the tokens for each GPU and second. @throws Error if an input fails, or the inputs run out */
-export function runOnMesh(trial: Trial, { dialogueCount, before, beside }: MeshInit): Promise<number[]> {
+export function runOnMesh(trial: Trial, init: MeshInit): Promise<number[]> {
+  const { dialogueCount, before, beside, onProgress } = init;
   const { serverCount, seconds, seed } = trial;
   const machineCount = Math.ceil(serverCount / gpusPerMachine);
   const dialoguesPerInput = Math.ceil(dialogueCount / batchLimits.inputsMax);
@@ -68,13 +72,15 @@ export function runOnMesh(trial: Trial, { dialogueCount, before, beside }: MeshI
       Array.from({ length: inputCount }, (_, at) => String(at)),
     );
     const startedAtMs = Date.now();
-    await Promise.all([mesh.sleep(1_000 * seconds), beside(mesh)]);
 
-    const rates = Array.from({ length: seconds }, () => 0);
-    for (const { endedAtMs, outputTokens } of servers.flatMap(({ log }) => log)) {
-      const second = Math.floor((endedAtMs - startedAtMs) / 1_000);
-      if (second >= 0 && second < seconds) rates[second]! += outputTokens / serverCount;
+    async function waitForEnd(): Promise<void> {
+      for (let second = progressSeconds; second <= seconds; second += progressSeconds) {
+        await mesh.sleep(1_000 * progressSeconds);
+        onProgress?.(readRates(servers, startedAtMs, second));
+      }
     }
+    await Promise.all([waitForEnd(), beside(mesh)]);
+    const rates = readRates(servers, startedAtMs, seconds);
 
     const { counts } = ((await runs.show(id)) as RunShown & { kind: 'batch' }).batch;
     if (counts.failed + counts.unknown > 0 || counts.waiting === 0) {
@@ -83,4 +89,13 @@ export function runOnMesh(trial: Trial, { dialogueCount, before, beside }: MeshI
     await runs.cancel(id);
     return rates;
   });
+}
+
+function readRates(servers: readonly SimulatedModel[], startedAtMs: number, seconds: number): number[] {
+  const rates = Array.from({ length: seconds }, () => 0);
+  for (const { endedAtMs, outputTokens } of servers.flatMap(({ log }) => log)) {
+    const second = Math.floor((endedAtMs - startedAtMs) / 1_000);
+    if (second >= 0 && second < seconds) rates[second]! += outputTokens / servers.length;
+  }
+  return rates;
 }
