@@ -6,7 +6,13 @@
 import { sleep } from '../../client/internal.ts';
 import { smallestCall } from '../../protocol/budget/grants.ts';
 import { type Position, type SendSliceRequest, SliceHolder } from '../../protocol/budget/slice-holder.ts';
-import { addSpending, findExcess, maxSpending, type Spending } from '../../protocol/budget/spending.ts';
+import {
+  addSpending,
+  costRounding,
+  findExcess,
+  maxSpending,
+  type Spending,
+} from '../../protocol/budget/spending.ts';
 import type { Lease, LeaseRequest, TabReport } from '../../protocol/calls/index.ts';
 import { nothingSpent, type SizeKind, type Spent } from '../../protocol/models/thinking.ts';
 
@@ -42,8 +48,6 @@ const doublingMs = 5_000;
 const sharedSpare = 0.25;
 /** How often such a batch reports to the ledger, and how often if its slice is too small. */
 const renewMs = { usual: 5_000, lacking: 500 };
-/** Costs are sums of floats. */
-const rounding = 1e-9;
 
 const mapKinds = (to: (kind: keyof Spent) => number): Spent => ({
   calls: to('calls'),
@@ -226,7 +230,8 @@ export class BatchBudget {
   get #coversInput(): boolean {
     const expected = this.#expect(this.#openCount + 1);
     return this.#limited.every(
-      (kind) => expected[kind] <= this.#findCeiling(kind) + rounding && this.#findRest(kind) > rounding,
+      (kind) =>
+        expected[kind] <= this.#findCeiling(kind) + costRounding && this.#findRest(kind) > costRounding,
     );
   }
 
@@ -286,7 +291,7 @@ export class BatchBudget {
     }
 
     // A call that does not fit waits for the running calls. It then gets the rest of the budget, and runs alone.
-    const isHeld = this.#limited.some((kind) => this.#findHeldByOthers(holding, kind) > rounding);
+    const isHeld = this.#limited.some((kind) => this.#findHeldByOthers(holding, kind) > costRounding);
     if (isHeld && !this.#hasRoom(holding, needs, leasedShare.max)) return 'held';
     if (this.#holder.slice.state !== 'last' && !this.#hasRoom(holding, needs, 1)) return 'beyond-slice';
 
@@ -301,7 +306,7 @@ export class BatchBudget {
       const held = this.#findHeldByOthers(holding, kind) + (ceiling[kind] ?? 0) - holding.gone[kind];
       // The number of calls is exact, so it needs no reserve.
       const usable = kind === 'calls' && share === leasedShare.max ? 1 : share;
-      return held <= usable * this.#findRest(kind) + rounding;
+      return held <= usable * this.#findRest(kind) + costRounding;
     });
   }
 

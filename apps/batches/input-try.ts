@@ -1,6 +1,6 @@
 /** One try of one input: its call, its lease and its records. */
 import { type CallKeeper, type CallKeeping, type ServiceWatch, Tab } from '../../client/internal.ts';
-import { addSpending, findExcess } from '../../protocol/budget/spending.ts';
+import { addSpending, costRounding, findExcess } from '../../protocol/budget/spending.ts';
 import type { KeptTerms, LeaseAnswer, LeaseRequest, TabReport } from '../../protocol/calls/index.ts';
 import { fieldsOf } from '../../protocol/fields-of.ts';
 import { addBills, type Bill, findAddedBill, shortenBill } from '../../protocol/models/bill.ts';
@@ -214,7 +214,7 @@ export class InputTry implements CallKeeping {
     this.#isEnded = true;
     const used = budget.close(this.#holding, this.#hasReported);
     const unbilled = budget.isLimited ? findExcess(used, this.#open.bill ?? {}) : {};
-    if (Object.values(unbilled).some((amount) => amount > 1e-9)) {
+    if (Object.values(unbilled).some((amount) => amount > costRounding)) {
       this.#record = { ...this.#record, forfeited: addSpending(this.#record.forfeited ?? {}, unbilled) };
     }
     return { outcome, used, wasRefused: this.#wasRefused };

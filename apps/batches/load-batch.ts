@@ -4,7 +4,13 @@ import { createAgentKey } from '../../client/connection/index.ts';
 import type { QueueLink } from '../../client/internal.ts';
 import { TaskLedgers } from '../../client/internal.ts';
 import type { QueuedTask } from '../../client/queue/index.ts';
-import { addSpending, findExcess, maxSpending, type Spending } from '../../protocol/budget/spending.ts';
+import {
+  addSpending,
+  costRounding,
+  findExcess,
+  maxSpending,
+  type Spending,
+} from '../../protocol/budget/spending.ts';
 import { addBills, shortenBill } from '../../protocol/models/bill.ts';
 import { nothingSpent } from '../../protocol/models/thinking.ts';
 import type { TaskPayload } from '../../protocol/queue/requests.ts';
@@ -109,7 +115,7 @@ export function describeSpending(
   const bill = addUnrecorded(tally.bill, unrecorded);
 
   const excess = Object.entries(findExcess(addSpending(tally.forfeited, forfeited), unrecorded ?? {}));
-  const limited = excess.filter(([kind, amount]) => kind in limit && amount > 1e-9);
+  const limited = excess.filter(([kind, amount]) => kind in limit && amount > costRounding);
   return {
     bill: bill && shortenBill(bill),
     forfeited: limited.length > 0 ? Object.fromEntries(limited) : undefined,

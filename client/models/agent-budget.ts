@@ -1,6 +1,6 @@
 /** An agent's own spending limit. Usage is persisted, so a restart does not reset it. */
 
-import { addSpending, type Spending } from '../../protocol/budget/spending.ts';
+import { addSpending, costRounding, type Spending } from '../../protocol/budget/spending.ts';
 import type { FailureCause } from '../../protocol/calls/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 
@@ -72,7 +72,7 @@ export function openBudgetAccount(budget: AgentBudget, kept: { usage: Rows; jour
         const askers = callContext.left?.()[kind] ?? Infinity;
         const left = Math.max(0, Math.min(own, askers));
         const need = needed[kind] ?? 0;
-        if (need <= left + 1e-9) return left - need;
+        if (need <= left + costRounding) return left - need;
         const whose =
           own <= askers
             ? `The agent’s budget${per === 'ever' ? '' : ` for the ${per}`}`

@@ -3,7 +3,13 @@
  * for a larger lease. A worker that keeps the call has the tab, and otherwise the runner has. `python/ampmesh/thinking/tab.py` does the same.
  */
 import { type CallDemand, smallestCall } from '../../protocol/budget/grants.ts';
-import { addSpending, findExcess, maxSpending, type Spending } from '../../protocol/budget/spending.ts';
+import {
+  addSpending,
+  costRounding,
+  findExcess,
+  maxSpending,
+  type Spending,
+} from '../../protocol/budget/spending.ts';
 import type { Lease, LeaseAnswer, LeaseRequest, TabReport } from '../../protocol/calls/index.ts';
 import type { SizeKind, ThinkingReport } from '../../protocol/models/thinking.ts';
 import type { Agent } from '../connection/index.ts';
@@ -127,7 +133,7 @@ export class Tab implements AccountPool {
   #listLacks(needs: Spending): readonly string[] {
     const { ceiling } = this.#lease!;
     const lacks = Object.entries(findExcess(needs, ceiling));
-    return lacks.flatMap(([kind, lack]) => (kind in ceiling && lack >= 1e-9 ? kind : []));
+    return lacks.flatMap(([kind, lack]) => (kind in ceiling && lack >= costRounding ? kind : []));
   }
 
   async #request(needs?: Spending): Promise<void> {

@@ -4,7 +4,13 @@
  */
 import type { Grant } from '../../protocol/budget/grants.ts';
 import { type Position, type SendSliceRequest, SliceHolder } from '../../protocol/budget/slice-holder.ts';
-import { addSpending, findExcess, maxSpending, type Spending } from '../../protocol/budget/spending.ts';
+import {
+  addSpending,
+  costRounding,
+  findExcess,
+  maxSpending,
+  type Spending,
+} from '../../protocol/budget/spending.ts';
 import type { BudgetLimit } from '../../protocol/models/model-budgets.ts';
 import type { Headroom } from './allowance.ts';
 
@@ -24,8 +30,6 @@ const spare = 0.05;
 const pauseMs = { busy: 1_000, lacking: 200, running: 30_000 };
 /** For so long, a refusal of the keepers holds for further calls. A limit may be raised at any time. */
 const verdictMs = 1_000;
-/** Costs are sums of floats. */
-const rounding = 1e-9;
 
 export class LeasedBudget {
   limit: Spending = {};
@@ -76,7 +80,7 @@ export class LeasedBudget {
     // The answer has the call judged again.
     if (this.#updating !== undefined) return;
 
-    const wanted = { tokens, cost: cost + rounding };
+    const wanted = { tokens, cost: cost + costRounding };
     const lack = findExcess(addSpending(this.#init.readSums().uses, wanted), this.#holder.slice.ceiling);
     if (!Object.keys(lack).some((kind) => kind in this.limit)) return;
 

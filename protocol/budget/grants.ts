@@ -3,7 +3,7 @@
  * while it runs, and its serving node caps the answer to it. `python/ampmesh/protocol/grants.py` does the same.
  */
 import * as z from 'zod';
-import type { Spending } from './spending.ts';
+import { costRounding, type Spending } from './spending.ts';
 
 const amount = z.number().min(0).max(1e15);
 
@@ -28,12 +28,10 @@ export const smallestCall = { calls: 1, tokens: 1, cost: 1e-6 } as const;
 export const unseenTokensPerSecond = 100;
 
 const kinds = ['tokens', 'cost'] as const;
-/** Costs are sums of floats. */
-const rounding = 1e-9;
 
 /** A call that does not fit waits for the running calls. It then gets the rest of the budget, and runs alone. */
 export function decideGrant(wanted: Grant, { free, isHeld }: Room): Grant | 'held' | 'used-up' {
-  const leftOf = (kind: keyof Grant) => (free[kind] ?? Infinity) + rounding;
+  const leftOf = (kind: keyof Grant) => (free[kind] ?? Infinity) + costRounding;
   if (kinds.every((kind) => (wanted[kind] ?? 0) <= leftOf(kind))) return narrowGrant(wanted, {});
   if (isHeld) return 'held';
   return kinds.some((kind) => leftOf(kind) < smallestCall[kind]) ? 'used-up' : narrowGrant(wanted, free);

@@ -3,7 +3,14 @@
  * holder's whole position, so a request that is repeated or lost does no harm, and a successor adopts the lease by reading it.
  */
 import * as z from 'zod';
-import { addSpending, findExcess, findRemainder, maxSpending, type Spending } from './spending.ts';
+import {
+  addSpending,
+  costRounding,
+  findExcess,
+  findRemainder,
+  maxSpending,
+  type Spending,
+} from './spending.ts';
 import { awaitedMs, type Tally } from './tally.ts';
 
 const amount = z.number().min(0).max(1e16).exactOptional();
@@ -47,9 +54,6 @@ export interface Slice extends HolderState {
 
 export const newHolder: HolderState = { serial: 0, used: {} };
 
-/** Costs are sums of floats. */
-const rounding = 1e-9;
-
 /** Counts what the holder has used since `earlier`, and replaces its hold. */
 export function leaseIn(
   tally: Tally,
@@ -71,9 +75,9 @@ export function leaseIn(
   const others = Object.values(tally.holds);
   const free = findRemainder(limit, others.map(({ amount }) => amount).reduce(addSpending, tally.spent));
   const needed = findExcess(needs, used);
-  const lacking = listKinds(free).filter((kind) => (needed[kind] ?? 0) > free[kind]! + rounding);
+  const lacking = listKinds(free).filter((kind) => (needed[kind] ?? 0) > free[kind]! + costRounding);
   const mayReturn = others.some(
-    ({ amount, atMs }) => nowMs - atMs < awaitedMs && lacking.some((kind) => amount[kind]! > rounding),
+    ({ amount, atMs }) => nowMs - atMs < awaitedMs && lacking.some((kind) => amount[kind]! > costRounding),
   );
 
   const granted = mayReturn ? {} : findGrant(free, needed, spare);

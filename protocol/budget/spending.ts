@@ -7,6 +7,9 @@ export interface Spending {
   readonly calls?: number;
 }
 
+/** Costs are sums of floats, so a smaller difference is none. */
+export const costRounding = 1e-9;
+
 const kinds = ['tokens', 'cost', 'calls'] as const;
 
 /** Adds two usages field by field. A field that neither has stays absent. */

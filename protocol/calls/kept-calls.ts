@@ -4,6 +4,7 @@
  * `python/ampmesh/thinking/kept_calls.py` has the worker's side in Python.
  */
 import * as z from 'zod';
+import { spendingForm } from '../budget/slices.ts';
 import * as f from '../message-fields.ts';
 
 /** Among a skill's guarantees. */
@@ -15,11 +16,6 @@ export const leaseSkill = 'amp:lease';
 
 const amount = z.number().min(0).max(1e16);
 const name = z.string().max(64);
-const spendingForm = z.object({
-  calls: amount.exactOptional(),
-  tokens: amount.exactOptional(),
-  cost: amount.exactOptional(),
-});
 const spentForm = z.object({ calls: amount, tokens: amount, cost: amount });
 
 const leaseForm = z.object({

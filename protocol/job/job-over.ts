@@ -118,9 +118,9 @@ export function judgeJob(
     ...outdated.map((stale) => stale.sinceMs + Math.max(quietMs, outdatedMs)),
   );
   const givenUp = listGivenUp(view);
-  const awaited = unmet.filter((unmet) => {
-    const mayStillCome = unmet.why !== 'missing' || init.unprovided?.has(unmet.id) !== true;
-    return !givenUp.has(unmet.id) && mayStillCome;
+  const awaited = unmet.filter(({ id, why }) => {
+    const mayStillCome = why !== 'missing' || init.unprovided?.has(id) !== true;
+    return !givenUp.has(id) && mayStillCome;
   });
   const isComplete =
     view.requirements.length > 0 && awaited.length === 0 && openConcerns.every((id) => givenUp.has(id));

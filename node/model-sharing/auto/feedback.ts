@@ -138,7 +138,7 @@ function gradeReplies({ text, replies }: Served, { score, answer }: Feedback) {
       agent: reply.model.agent,
       model: reply.model.name,
       skills: [],
-      answer: answer,
+      answer,
       ...(own !== undefined && { score: own }),
     };
   });

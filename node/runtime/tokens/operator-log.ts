@@ -15,6 +15,7 @@ import { limits } from '../../../protocol/limits.ts';
 import { signingBytes } from '../../../protocol/signing/canonical.ts';
 import { checkSignature, signObject } from '../../../protocol/signing/signing.ts';
 import type { PeerCore } from '../core/index.ts';
+import { isOutdated } from './is-outdated.ts';
 
 const bucket = 'operators-1';
 /** Heuristic: far more changes than a mesh sees in its life. Every new neighbour receives all of them. */
@@ -59,10 +60,7 @@ export class OperatorLog {
     const record = read.value;
     const { node, isOperator, at, signer, sig, mesh } = record;
     const known = this.#latest(node);
-    // The signature breaks a tie, so that all nodes keep the same record.
-    const losesTie = at === known?.at && sig <= known.sig;
-    const isOutdated = known !== undefined && (at < known.at || losesTie);
-    if (isOutdated) return accept(undefined);
+    if (isOutdated(record, known)) return accept(undefined);
     if (mesh !== this.#core.mesh || !this.has(signer)) {
       return refuse(
         'AMP-1603',

@@ -116,9 +116,7 @@ class Board:
                 found.update((task["id"], task) for task in page["items"])
                 cursor = {"after": page["explain"]["next"]} if "next" in page["explain"] else None
         holders = [
-            message
-            for message in found.values()
-            if "endedAt" not in message and ("lease" in message or message.get("isReserved"))
+            task for task in found.values() if "endedAt" not in task and ("lease" in task or task.get("isReserved"))
         ]
         reserved = {key: holder["id"] for holder in holders for key in holder.get("keys", [])}
         return [
@@ -222,9 +220,8 @@ class Board:
         if fork == commit:
             raise AmpError("AMP-1502", f"{revision} has no commit that the board lacks. Commit your work first.")
         changed = (await self._git("diff-tree", "-r", "--name-only", "-z", fork, commit)).split("\0")
-        for path in [
-            character for character in changed if 0 < len(character) <= PATH_CHARS_MAX and character.isprintable()
-        ][:KEYS_MAX]:
+        usable = [path for path in changed if 0 < len(path) <= PATH_CHARS_MAX and path.isprintable()]
+        for path in usable[:KEYS_MAX]:
             location = f"{self.name}/{unicodedata.normalize('NFC', path)}"
             await self._connection.request(type="deposit", space="commons", location=location, **TRACE)
         return {"value": {"commit": commit}, "files": [await self._upload(commit, base)]}

@@ -4,6 +4,7 @@
  */
 
 import type { BudgetAccount } from '../../../../client/internal.ts';
+import { costRounding } from '../../../../protocol/budget/spending.ts';
 import { utf8 } from '../../../../protocol/bytes.ts';
 import { addSpending, errorTextOf, type Spending } from '../../../jobs/job/index.ts';
 import type { Audit, AuditedCall } from '../call-context.ts';
@@ -124,7 +125,9 @@ export function guardTools({ journal, budget, approvals, audit }: GuardComponent
     if (limit === undefined || journal.load(`${key} counted`) === true) return;
     const row = `${callContext.id} limit ${limit.name}`;
     const used = addSpending(journal.load(row) ?? {}, { calls: 1, cost: price });
-    const over = (['calls', 'cost'] as const).find((kind) => used[kind]! > (limit[kind] ?? Infinity) + 1e-9);
+    const over = (['calls', 'cost'] as const).find(
+      (kind) => used[kind]! > (limit[kind] ?? Infinity) + costRounding,
+    );
     if (over !== undefined) throw new Error(`The budget of this tool is used up (${over}: ${limit[over]}).`);
     journal.save(row, used);
     journal.save(`${key} counted`, true);

@@ -336,7 +336,7 @@ class AuctionMachine:
         self._tick_at = at + TICK_MS
 
         queued = [open_ticket.offer.bidder for open_ticket in self.tickets.open.values()]
-        working = [offer.offer.bidder for offer in self._running.values()]
+        working = [attempt.offer.bidder for attempt in self._running.values()]
         bidders = sorted({*self.bids.list_missing(), *queued, *working} - self._watched)
         self._watched.update(bidders)
         return [*effects, Watch(bidders)] if bidders else effects
