@@ -1,5 +1,6 @@
 /** An HTTP request to the agent's own node. In Node.js, `fetch` costs several times as much CPU time as `node:http`. */
 import { markCause } from '../../protocol/calls/index.ts';
+import { createLoopPacer } from '../../protocol/collections/loop-pacer.ts';
 import type { LibraryTransport } from '../../protocol/connections/thin.ts';
 import { isOfNetwork } from '../../protocol/models/reply-cause.ts';
 import { Limiter } from '../calls/index.ts';
@@ -32,6 +33,7 @@ const connections = http && new http.Agent({ keepAlive: true, timeout: 30_000, m
  * backlog. So among many open requests, only a few connections wait for the node, which confirms each with status 100.
  */
 export const crowdLimits = { openCount: 256, unacceptedCount: 64 };
+const paceReply = createLoopPacer(globalThis.setImmediate);
 /** By the node's address. */
 const unaccepted = new Map<string, Limiter>();
 
@@ -78,7 +80,7 @@ function sendNow(url: string, request: NodeRequest, onAccepted?: () => void): Pr
   return new Promise((resolve, reject) => {
     signal?.throwIfAborted();
     const sent = http!.request(url, { method, headers, agent: connections }, (reply) =>
-      resolve(toReply(reply, explain)),
+      resolve(paceReply(toReply(reply, explain))),
     );
     const abort = () => sent.destroy();
 
