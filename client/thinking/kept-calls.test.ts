@@ -1,5 +1,5 @@
-import { expect, test } from 'vitest';
-import { type KeptRequest, keptSkill } from '../../protocol/calls/index.ts';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { type KeptRequest, keptSkill, syncReplyForm } from '../../protocol/calls/index.ts';
 import { partial } from '../../test/harness/partial.ts';
 import type { IncomingCall } from '../calls/index.ts';
 import type { Agent } from '../connection/index.ts';
@@ -8,7 +8,7 @@ import { KeptCalls } from './kept-calls.ts';
 /** Eight of these fill the memory of one batch. */
 const output = 'x'.repeat(8 * 2 ** 20);
 
-function openWorker() {
+function openWorker(handle = (): unknown => output) {
   const handlers = new Map<string, (call: object) => Promise<unknown>>();
   const agent = {
     did: 'worker',
@@ -24,7 +24,7 @@ function openWorker() {
       signal: new AbortController().signal,
       terms: { kept: { name, fencing: 1 } },
     });
-    return kept.take(incoming, () => output);
+    return kept.take(incoming, handle);
   }
   return { call, ask: (from: string, value: KeptRequest) => handlers.get(keptSkill)!({ from, value }) };
 }
@@ -40,4 +40,17 @@ test('a worker whose memory is full keeps every outcome, and takes no input unti
 
   await ask('runner', { do: 'sync', fencing: 1, end: [], release: ['1'] });
   await expect(call('runner', '9')).resolves.toHaveProperty('report');
+});
+
+test('long calls that have begun together report in several replies', async () => {
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  const { call, ask } = openWorker(() => new Promise(() => undefined));
+  for (let number = 1; number <= 1_200; number++) void call('runner', String(number));
+  vi.advanceTimersByTime(60_000);
+
+  for (const count of [1_000, 200, 0]) {
+    const reply = await ask('runner', { do: 'sync', fencing: 1, end: [], release: [] });
+    expect(Object.keys(syncReplyForm.parse(reply).reports)).toHaveLength(count);
+  }
 });

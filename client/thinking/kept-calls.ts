@@ -49,6 +49,8 @@ const keptChars = { max: 256 * 2 ** 20, batchMax: 64 * 2 ** 20, each: 1_024 };
 /** An older outcome gives way when that memory is full, because its batch may be gone. */
 const keptMs = 86_400_000;
 const reportMs = 60_000;
+/** Of one reply. The runner stores each, and syncs once a second, which suffices for the largest batch. */
+const reportsMax = 1_000;
 /** A runner holds a request for five seconds if the budget is scarce. */
 const leaseTimeoutMs = 20_000;
 const batchesMax = 10_000;
@@ -224,11 +226,13 @@ export class KeptCalls {
       reports[name] = (await kept.ended).report;
     }
 
+    let reportCount = 0;
     for (const [name, kept] of batch.calls) {
       if (kept.endedAt !== undefined) continue;
       if (isTight) kept.tab.giveBack();
-      if (Date.now() - kept.reportedAt < reportMs) continue;
+      if (reportCount >= reportsMax || Date.now() - kept.reportedAt < reportMs) continue;
 
+      reportCount += 1;
       kept.reportedAt = Date.now();
       reports[name] = kept.tab.report;
     }
