@@ -36,6 +36,8 @@ const outageMs = 120_000;
 /** So many inputs may wait for the CPU of a node or a worker, which nothing reports. A skill that always hangs must still fail. */
 const crowd = { size: 1_000, triesMax: 3 };
 const tickMs = 1_000;
+/** After so many starts in a row, the event loop gets a turn. The runner must renew its lease, and its node has other work. */
+const startsOfTurn = 100;
 /** An input that takes less, and calls no LLM, is cheaper to repeat than to record. */
 const cheapMs = 1_000;
 
@@ -156,13 +158,16 @@ export class BatchRun implements ServiceWatch {
 
   async #callAll(): Promise<void> {
     let next: Required<NextInput> | undefined;
+    let startCount = 0;
 
     for (;;) {
       if (this.#mayStart()) next ??= await this.#readNext();
       if (next !== undefined && this.#mayStart()) {
         this.#start(next.number, next.input!);
         next = undefined;
+        if (++startCount % startsOfTurn === 0) await sleep(1);
       } else if (this.#busyCount > 0 || this.#awaitsShare) {
+        startCount = 0;
         await new Promise<void>((resolve) => (this.#wake = resolve));
       } else if (this.#isHalted || (next === undefined && this.#order.isEmpty)) {
         return;

@@ -1,4 +1,5 @@
 /** Abortable waits. They use the platform's timers, so they work in browsers and in virtual time. */
+import { onAbort } from '../on-abort.ts';
 
 /** A timer with a longer delay would fire at once. */
 const timerMsMax = 2 ** 31 - 1;
@@ -22,7 +23,6 @@ export async function waitFor<T = void>(
 ): Promise<T> {
   signal?.throwIfAborted();
   const { promise, resolve, reject } = Promise.withResolvers<T>();
-  const abort = (): void => reject(signal?.reason);
   const expire = (): void => {
     try {
       resolve(onTimeout?.() as T);
@@ -36,14 +36,14 @@ export async function waitFor<T = void>(
       ms > timerMsMax ? setTimeout(() => expireAfter(ms - timerMsMax), timerMsMax) : setTimeout(expire, ms);
   };
   if (Number.isFinite(timeoutMs)) expireAfter(Math.max(0, timeoutMs));
-  signal?.addEventListener('abort', abort);
+  const stopListening = signal && onAbort(signal, () => reject(signal.reason));
   let subscriptions: readonly (() => void)[] = [];
   try {
     subscriptions = listen(resolve, reject);
     return await promise;
   } finally {
     clearTimeout(timer);
-    signal?.removeEventListener('abort', abort);
+    stopListening?.();
     for (const unsubscribe of subscriptions) unsubscribe();
   }
 }

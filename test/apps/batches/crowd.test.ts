@@ -1,0 +1,43 @@
+/** The work for each input does not grow with the number of open inputs. Time is virtual, so the test counts work. */
+import { getEventListeners } from 'node:events';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { InputTry } from '../../../apps/batches/input-try.ts';
+import { QueueLink } from '../../../client/internal.ts';
+import { defineAgent, defineSkill, openRuns } from '../../../index.ts';
+import { CallService } from '../../../node/runtime/messaging/call-service.ts';
+import { testMesh } from '../../../testing/index.ts';
+
+const count = 1_500;
+
+test('a crowd of inputs begins in turns, and shares its requests, probes and listeners', async () => {
+  const requests = vi.spyOn(QueueLink.prototype, 'call');
+  const frames = vi.spyOn(CallService.prototype, 'fromAgent');
+  const listeners = vi.spyOn(EventTarget.prototype, 'addEventListener');
+  const tries = vi.spyOn(InputTry.prototype, 'call');
+  onTestFinished(() => void vi.restoreAllMocks());
+
+  await testMesh({ nodes: 1 }, async (mesh) => {
+    const wait = defineSkill({ name: 'wait', description: 'Waits', concurrency: count });
+    const release = Promise.withResolvers<string>();
+    await mesh.start(defineAgent({ name: 'waiter', skills: [wait.handle(() => release.promise)] }));
+
+    const runs = openRuns(mesh.user.agent);
+    const id = await runs.startBatch(wait, Array.from({ length: count }, String), { concurrency: count });
+    await mesh.sleep(12_000);
+    const targets = new Set(listeners.mock.contexts as EventTarget[]);
+    const listenerCounts = [...targets].map((target) => getEventListeners(target, 'abort').length);
+    expect.soft(Math.max(...listenerCounts)).toBeLessThan(20);
+
+    release.resolve('over');
+    expect((await runs.follow(id)).state).toBe('done');
+  });
+
+  const turns = Map.groupBy(tries.mock.contexts as InputTry[], ({ startedAt }) => startedAt);
+  expect.soft(Math.max(...turns.values().map(({ length }) => length))).toBeLessThanOrEqual(100);
+
+  const recordCount = requests.mock.calls.filter(([verb]) => verb === 'record').length;
+  expect.soft(recordCount).toBeLessThan(count / 10);
+
+  const probed = frames.mock.calls.flatMap(([, frame]) => (frame.type === 'call_probe' ? frame.calls : []));
+  expect.soft(probed.length).toBeLessThan(2 * count);
+});
