@@ -24,6 +24,8 @@ OUTCOME_CHARS = 1024
 # An older outcome gives way when that memory is full, because its batch may be gone.
 KEPT_SECONDS = 86_400
 REPORT_SECONDS = 60
+# Of one reply. The runner stores each, and syncs once a second, which suffices for the largest batch.
+REPORTS_MAX = 1000
 # A runner holds a request for five seconds if the budget is scarce.
 LEASE_SECONDS = 20
 
@@ -199,7 +201,8 @@ class KeptCalls:
         for name, kept in batch.calls.items():
             if kept.ended_at is None and request.get("isTight"):
                 kept.tab.give_back()
-            if kept.ended_at is None and time.monotonic() - kept.reported_at >= REPORT_SECONDS:
+            is_due = kept.ended_at is None and time.monotonic() - kept.reported_at >= REPORT_SECONDS
+            if is_due and len(reports) < REPORTS_MAX:
                 kept.reported_at = time.monotonic()
                 reports[name] = kept.tab.report
 
