@@ -169,6 +169,8 @@ class BatchAttempt {
     this.#task.progress({
       ...this.#tally.summarize(),
       ...describeSpending(this.#tally, this.#saved, this.#wish.budget),
+      // The lease follows the window, also while this runner takes over.
+      window: isOver ? undefined : this.#last?.window,
       ...run?.describe(),
       round: this.#wish.round,
       firstWaiting: this.#tally.findFirstWaiting(),

@@ -11,6 +11,7 @@ import {
   syncReplyForm,
   type TabReport,
 } from '../../protocol/calls/index.ts';
+import { createLoopPacer } from '../../protocol/collections/loop-pacer.ts';
 
 export interface WorkerSyncInit {
   readonly agent: Agent;
@@ -55,6 +56,7 @@ const awayMs = 30_000;
 export class WorkerSync {
   readonly #init: WorkerSyncInit;
   readonly #workers = new Map<Did, Worker>();
+  readonly #paceAdoption = createLoopPacer((action) => setTimeout(action, 1));
 
   constructor(init: WorkerSyncInit) {
     this.#init = init;
@@ -116,7 +118,7 @@ export class WorkerSync {
    * @throws AmpError as the call itself would have
    */
   async adopt({ did, name: workerName, instance }: CallKeeper, call: Adoption): Promise<unknown> {
-    const { name, skill, signal, timeoutMs, mayRepeat } = call;
+    const { name, skill, signal, timeoutMs, mayRepeat } = await this.#paceAdoption(call);
     const fail = (error: CallError) => failureOf(workerName, skill, error);
     const gone = this.#workers.get(did)!.gone.signal;
     const limits = {

@@ -1,6 +1,7 @@
 /** The work for each input does not grow with the number of open inputs. Time is virtual, so the test counts work. */
 import { getEventListeners } from 'node:events';
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { BatchRun } from '../../../apps/batches/batch-run.ts';
 import { InputTry } from '../../../apps/batches/input-try.ts';
 import { QueueLink } from '../../../client/internal.ts';
 import { defineAgent, defineSkill, openRuns } from '../../../index.ts';
@@ -41,3 +42,27 @@ test('a crowd of inputs begins in turns, and shares its requests, probes and lis
   const probed = frames.mock.calls.flatMap(([, frame]) => (frame.type === 'call_probe' ? frame.calls : []));
   expect.soft(probed.length).toBeLessThan(2 * count);
 });
+
+test.each([
+  [16, 2],
+  [4_000, 1],
+])('a batch with a window of %i inputs has had %i runners after a stall of 9 s', (concurrency, runnerCount) =>
+  testMesh({ nodes: 1 }, async (mesh) => {
+    const attempts = vi.spyOn(BatchRun.prototype, 'run');
+    onTestFinished(() => void vi.restoreAllMocks());
+    const wait = defineSkill({ name: 'wait', description: 'Waits' });
+    const waiting = wait.handle(() => new Promise<string>(() => undefined));
+    await mesh.start(defineAgent({ name: 'waiter', skills: [waiting] }));
+
+    // With a budget, few inputs begin before the first has ended. That keeps this test quick.
+    const inputs = Array.from({ length: 4_000 }, String);
+    await openRuns(mesh.user.agent).startBatch(wait, inputs, { concurrency, budget: { calls: 1e6 } });
+    await mesh.sleep(3_000);
+
+    await mesh.freeze(0);
+    await mesh.sleep(6_000);
+    await mesh.thaw(0);
+    await mesh.sleep(5_000);
+    expect(attempts).toHaveBeenCalledTimes(runnerCount);
+  }),
+);
