@@ -27,6 +27,8 @@ export interface BatchRunInit extends Omit<TryParts, 'sync' | 'watch'> {
 
 /** So many inputs in a row do not fail by chance. */
 const streakMax = 20;
+/** After so many starts in a row, the event loop gets a turn. The runner must renew its lease, and its node has other work. */
+const startsOfTurn = 100;
 /** The stored calls that may wait for a person, or sleep, beside the running ones. Each holds a long poll at the leader. */
 const parkedMax = 1_000;
 /** Longer than an upgrade takes to replace a worker. */
@@ -36,8 +38,6 @@ const outageMs = 120_000;
 /** So many inputs may wait for the CPU of a node or a worker, which nothing reports. A skill that always hangs must still fail. */
 const crowd = { size: 1_000, triesMax: 3 };
 const tickMs = 1_000;
-/** After so many starts in a row, the event loop gets a turn. The runner must renew its lease, and its node has other work. */
-const startsOfTurn = 100;
 /** An input that takes less, and calls no LLM, is cheaper to repeat than to record. */
 const cheapMs = 1_000;
 
