@@ -27,6 +27,8 @@ export interface BatchRunInit extends Omit<TryParts, 'sync' | 'watch'> {
 
 /** So many inputs in a row do not fail by chance. */
 const streakMax = 20;
+/** After so many starts in a row, the event loop gets a turn. The runner must renew its lease, and its node has other work. */
+const startsOfTurn = 100;
 /** The stored calls that may wait for a person, or sleep, beside the running ones. Each holds a long poll at the leader. */
 const parkedMax = 1_000;
 /** Longer than an upgrade takes to replace a worker. */
@@ -156,13 +158,16 @@ export class BatchRun implements ServiceWatch {
 
   async #callAll(): Promise<void> {
     let next: Required<NextInput> | undefined;
+    let startCount = 0;
 
     for (;;) {
       if (this.#mayStart()) next ??= await this.#readNext();
       if (next !== undefined && this.#mayStart()) {
         this.#start(next.number, next.input!);
         next = undefined;
+        if (++startCount % startsOfTurn === 0) await sleep(1);
       } else if (this.#busyCount > 0 || this.#awaitsShare) {
+        startCount = 0;
         await new Promise<void>((resolve) => (this.#wake = resolve));
       } else if (this.#isHalted || (next === undefined && this.#order.isEmpty)) {
         return;
