@@ -132,8 +132,8 @@ async function conclude(run: FlowRun, flow: Flow): Promise<FlowOutcome> {
 }
 
 /**
- * Undoes each task that finished or has an unknown outcome, using the agent that ran it. `done` is the journal that
- * recorded the step.
+ * Undoes each task that finished or has an unknown outcome, using the agent and skill that ran it. `done` is the journal
+ * that recorded the step.
  */
 export async function undoStep(run: StepRun, step: FlowStep, done = run.journal): Promise<void> {
   const { journal } = run;
@@ -141,7 +141,7 @@ export async function undoStep(run: StepRun, step: FlowStep, done = run.journal)
   const mayHaveActed = (key: string) => !['failed', 'declined'].includes(done.find('failed', key)?.how ?? '');
   const actions = done.list('given', `${run.key}/do.`).filter(({ key }) => mayHaveActed(key));
   let problem: string | undefined;
-  for (const [at, { key, to, item, allowed }] of [...actions.entries()].reverse()) {
+  for (const [at, { key, to, skill, item, allowed }] of [...actions.entries()].reverse()) {
     const scope = new Map(run.scope).set(step.name, done.find('answered', key)?.output ?? null);
     if (item !== undefined) scope.set('item', item);
     const terms = {
@@ -163,6 +163,7 @@ export async function undoStep(run: StepRun, step: FlowStep, done = run.journal)
         ...phraseTask(own, step.undo.ask),
         part: `${at}`,
         who: fillIn(step.undo.who ?? to, scope),
+        skill: step.undo.who === undefined ? skill : undefined,
         read: (output) => output,
       });
     } catch (error) {

@@ -4,6 +4,7 @@ import type { MessageId } from '../../../protocol/brand.ts';
 import { nothing } from '../../../protocol/budget/amount.ts';
 import { callLimits, callMark, originOf } from '../../../protocol/calls/index.ts';
 import { AmpError } from '../../../protocol/errors.ts';
+import { fieldsOf } from '../../../protocol/fields-of.ts';
 import { suggest } from '../../../protocol/formatting/suggest.ts';
 import { jobMessage } from '../../../protocol/job/messages.ts';
 import { isSourceSkill } from '../../../protocol/sources/index.ts';
@@ -96,7 +97,8 @@ export function serveSkills(
     if (labelled !== undefined) return labelled;
     if (name) throw new Error(describeMissing(name));
     const chosen = await chooseByContent(content);
-    const open = isOpen(chosen) ? chosen : typeof content === 'string' && (await match(content));
+    const text = readTaskText(content);
+    const open = isOpen(chosen) ? chosen : text !== undefined && (await match(text));
     if (open) return open;
     throw new Error(`its skill ${chosen.skill.name} must be named`);
   }
@@ -112,10 +114,12 @@ export function serveSkills(
         () => undefined,
       );
     }
+    const text = readTaskText(content);
+    const goesByText = text !== undefined && (isText || fitting.length === 0);
+    if (goesByText && !isText) fitting.push(...stateless.filter(takesText));
+
     const chosen =
-      fitting.length > 1 && typeof content === 'string'
-        ? await match(content, fitting, 0)
-        : fitting.length === 1 && fitting[0];
+      fitting.length > 1 && goesByText ? await match(text, fitting, 0) : fitting.length === 1 && fitting[0];
     if (chosen) return chosen;
     throw new Error(`the task fits ${fitting.length} skills of ${self.name}, and names none. ${has}`);
   }
@@ -325,4 +329,10 @@ export function serveSkills(
       });
     },
   };
+}
+
+/** A workflow sends its task with the values so far, as `{ task, given }`. A skill that takes text gets that as JSON. */
+function readTaskText(content: unknown): string | undefined {
+  const text = typeof content === 'string' ? content : fieldsOf(content).task;
+  return typeof text === 'string' ? text : undefined;
 }

@@ -174,6 +174,10 @@ class Bidder:
         if name := read_label(label or ""):
             raise LookupError(f"{self._name} has no skill {name}.{suggest(name, names)} {has}")
         fitting = self.workers if len(self.workers) < 2 else [skill for skill in self.workers if skill.accepts(content)]
+        # A workflow sends its task with the values so far. A skill that takes text gets both as JSON.
+        if not fitting and isinstance(content, dict) and isinstance(content.get("task"), str):
+            text = content["task"]
+            fitting = [skill for skill in self.workers if skill.takes_text]
         if names and (not fitting or sum(not skill.takes_text for skill in fitting) > 1):
             raise LookupError(f"the task fits {len(fitting)} skills of {self._name}, and names none. {has}")
         chosen = await self.choose(text, [skill for skill in fitting if not skill.takes_text] or fitting)

@@ -26,9 +26,13 @@ export async function startWorkflow(simulation: Simulation, plan: WorkflowPlan):
   const log: string[] = [];
   let id = '';
 
-  async function handle(text: string, self: Self, work: object): Promise<string> {
+  async function handle(skill: string, text: string, self: Self, work: object): Promise<string> {
     const [task, verb, number] = /\b(undo|do) (\d+)/.exec(text)!;
-    const { llmCalls, ms } = plan.steps[Number(number)]!;
+    const { kind, llmCalls, ms } = plan.steps[Number(number)]!;
+    if (skill !== (kind === 'ask' ? book : quote).name) {
+      simulation.breach('a task reaches the wrong skill', task);
+    }
+
     const position = log.push(task) - 1;
     simulation.note(`workflow: ${task}`);
     simulation.supervisor.noteHandler(self, work);
@@ -41,9 +45,10 @@ export async function startWorkflow(simulation: Simulation, plan: WorkflowPlan):
     return `at ${position}`;
   }
 
-  const agency = defineAgent({ name: 'agency', skills: [book.handle(handle)] });
-  const quoter = defineAgent({ name: 'quoter', skills: [quote.handle(handle)] });
-  await Promise.all([agency, quoter].map((agent) => simulation.supervisor.start(plan.nodes, agent)));
+  const skills = [quote, book].map((skill) =>
+    skill.handle((text, self, work) => handle(skill.name, text, self, work)),
+  );
+  await simulation.supervisor.start(plan.nodes, defineAgent({ name: 'agency', skills }));
 
   return {
     async run() {
