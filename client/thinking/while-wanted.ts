@@ -4,7 +4,7 @@ import { AmpError } from '../../protocol/errors.ts';
 import { factsOf } from '../../protocol/fields-of.ts';
 import { thinkingLimits } from '../../protocol/models/thinking.ts';
 import { type Agent, sleep, within } from '../connection/index.ts';
-import { type Delivery, sendReport } from './send-report.ts';
+import { type Delivery, isClosed, sendReport } from './send-report.ts';
 
 interface WantedInit {
   readonly account: AccountAddress | undefined;
@@ -62,7 +62,7 @@ export async function whileWanted<Value>(
 
 /** Call it with the answer to an `ask`. An LLM call of a reply that started now would be missing from the bill. */
 export function noteClosed(agent: Agent, account: string, answer: Delivery): void {
-  if (answer !== 'closed' && answer !== 'late') return;
+  if (!isClosed(answer)) return;
   for (const reply of watched.get(agent) ?? []) if (reply.account === account) reply.onClosed();
 }
 

@@ -84,6 +84,19 @@ async def test_a_lost_outer_account_matters_only_with_a_budget(is_limited: bool,
     assert account.spent["calls"] == (1 if state == "open" else 0)
 
 
+@pytest.mark.parametrize(
+    ("outer_state", "state"), [("open", "open"), ("unreachable", "wait"), ("closed", "closed"), ("late", "closed")]
+)
+@with_fake_clock
+async def test_below_a_reply_an_account_admits_only_calls_that_the_outer_bills(outer_state: str, state: str) -> None:
+    connection = make_connection()
+    connection.reporter.send.return_value = outer_state
+    account = Account(connection, {}, None, AccountAddress("did:key:boss", "outer", is_of_reply=True))
+
+    assert await account.answer(make_ask(account.id)) == state
+    assert account.address.is_of_reply
+
+
 @pytest.mark.parametrize(("later_count", "states"), [(999, ["late", "used-up"]), (1000, ["closed", "closed"])])
 @with_fake_clock
 async def test_the_latest_1000_budgets_still_limit_leftover_work(later_count: int, states: list[str]) -> None:

@@ -82,6 +82,30 @@ async def test_an_llm_call_needs_the_consent_of_a_budget(
     assert time.monotonic() == seconds
 
 
+@pytest.mark.parametrize(
+    ("states", "is_admitted"),
+    [
+        ("open", True),
+        ("refused", True),
+        ("closed", False),
+        ("late", False),
+        ("unreachable unreachable open", True),
+        ("unreachable closed", False),
+    ],
+)
+@with_fake_clock
+async def test_a_reply_calls_an_llm_only_while_its_account_is_open(states: str, is_admitted: bool) -> None:
+    connection = make_connection()
+    connection.reporter.send.side_effect = states.split()
+    with nullcontext() if is_admitted else raises_code("AMP-2102"):
+        await Thought(Mock(connection=connection), AccountAddress(BOSS, "one", is_of_reply=True)).admit()
+    assert connection.reporter.send.call_count == len(states.split())
+
+
+def test_a_call_with_a_key_outlives_the_reply_that_has_made_it() -> None:
+    assert outlive_account(AccountAddress(BOSS, "one", is_of_reply=True)) == AccountAddress(BOSS, "one")
+
+
 @pytest.mark.parametrize(("is_limited", "seconds"), [(False, 5), (True, 15)])
 @with_fake_clock
 async def test_without_a_budget_a_lost_requester_delays_only_one_report(is_limited: bool, seconds: int) -> None:

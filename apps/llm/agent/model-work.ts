@@ -12,7 +12,7 @@ import {
 } from '../../../client/internal.ts';
 import type { Work, WorkHandler } from '../../../client/patterns/index.ts';
 import { wordSimilarity } from '../../../protocol/attention/index.ts';
-import type { AccountAddress } from '../../../protocol/calls/index.ts';
+import { type AccountAddress, toReplyAccount } from '../../../protocol/calls/index.ts';
 import { oneLine } from '../../../protocol/models/fence.ts';
 import { errorTextOf, withRetries } from '../../jobs/job/index.ts';
 import type { DebateAnswer, DebateTurn } from '../../patterns/index.ts';
@@ -208,7 +208,9 @@ export function voteByModel(
   return whileWanted(agent, { ...bounds, signal: stopped }, async (signal) => {
     const callContext = { id, asker, request, space, trace, payer, signal };
     try {
-      return await thinkFor(agent, bounds.account, callContext, (own) => fillBallot(agentLoop, asked, own));
+      return await thinkFor(agent, toReplyAccount(bounds.account), callContext, (own) =>
+        fillBallot(agentLoop, asked, own),
+      );
     } catch (error) {
       signal.throwIfAborted();
       onProblem?.(`abstains: ${errorTextOf(error)}`);

@@ -5,6 +5,7 @@ import {
   type AccountAddress,
   type RequestTerms,
   readTraceContext,
+  toReplyAccount,
   toScopeTerms,
 } from '../../../protocol/calls/index.ts';
 import { thinkingLimits } from '../../../protocol/models/thinking.ts';
@@ -91,7 +92,7 @@ export async function runReply<Value>(
   { signal: unwanted, deadlineAt: wantedUntil, terms: given, ...asked }: ReplyTerms,
   handler: Handler<Value>,
 ): Promise<Value> {
-  const account = given?.account;
+  const account = toReplyAccount(given?.account);
   const cancelled = new AbortController();
   const ended = new AbortController();
   const costs = new Set<unknown>();

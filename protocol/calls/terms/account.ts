@@ -11,6 +11,8 @@ export interface AccountAddress {
    * may be moving.
    */
   readonly isAwaited?: boolean | undefined;
+  /** The work serves a bid, an offer or a ballot. Its request can end without it, so an LLM call needs an open account. */
+  readonly isOfReply?: boolean | undefined;
   /** Too many runs have been wasted, so a nested part that throws is not repeated. */
   readonly isLastTry?: boolean | undefined;
   /** The identity, or else the name, of the agents that answer for the account once its durable run has moved. */
@@ -31,6 +33,14 @@ export const toAccountAddress = (requester: Did, id: string): AccountAddress => 
   isLimited: id.endsWith(limitedIdEnd),
 });
 
+/** The address at which a bid, an offer or a ballot reports to its request's account. */
+export const toReplyAccount = (account: AccountAddress | undefined): AccountAddress | undefined =>
+  account && { ...account, isOfReply: true };
+
+/** Whether an LLM call waits while its account cannot be asked. */
+export const needsAnswer = (account: AccountAddress | undefined): boolean =>
+  account?.isLimited === true || account?.isOfReply === true;
+
 /**
  * A call with a key may outlive its caller by days. It is billed while it can be, and goes on without the account.
  * @param isAwaited a durable run waits for the call
@@ -39,6 +49,7 @@ export function outliveAccount(
   account: AccountAddress | undefined,
   isAwaited: boolean,
 ): AccountAddress | undefined {
-  if (!account?.isLimited && !account?.isAwaited) return account;
-  return { ...account, isLimited: false, isAwaited: isAwaited && account.heir !== undefined };
+  const lasting = account?.isOfReply ? { ...account, isOfReply: undefined } : account;
+  if (!lasting?.isLimited && !lasting?.isAwaited) return lasting;
+  return { ...lasting, isLimited: false, isAwaited: isAwaited && lasting.heir !== undefined };
 }

@@ -12,7 +12,8 @@ const sender = { from: did, name: 'planner' };
 const traceparent = `00-${'a'.repeat(32)}-${'b'.repeat(16)}-01`;
 const id = '019b76da-bf82-7d62-8c92-8b899ddddc4a';
 
-const account = { requester: did, id, isLimited: true, isAwaited: false, isLastTry: true, heir: did };
+const flags = { isLimited: true, isAwaited: false, isOfReply: true, isLastTry: true };
+const account = { requester: did, id, ...flags, heir: did };
 const pass = { user: 'u'.repeat(64), signer: did, expiresAt: Date.UTC(2050, 0), sig: 's'.repeat(86) };
 const takes = { takesEvents: true, takesQuestions: true, isLasting: true, readsStored: true };
 const listener = { id: 'i'.repeat(12), did, ...takes, run: 'r'.repeat(8), call: 'c'.repeat(8) };
@@ -74,7 +75,12 @@ test('an id alone shows whether its account has a budget', () => {
 });
 
 test('a call that outlives its caller keeps everything but the budget', () => {
-  expect(outliveAccount(account, false)).toEqual({ ...account, isLimited: false });
-  expect(outliveAccount(account, true)).toEqual({ ...account, isLimited: false, isAwaited: true });
+  expect(outliveAccount(account, false)).toEqual({ ...account, isLimited: false, isOfReply: undefined });
+  expect(outliveAccount(account, true)).toEqual({
+    ...account,
+    isLimited: false,
+    isOfReply: undefined,
+    isAwaited: true,
+  });
   expect(outliveAccount({ ...account, heir: undefined }, true)?.isAwaited).toBe(false);
 });

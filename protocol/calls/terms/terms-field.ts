@@ -31,6 +31,7 @@ export const termsSchema = z.object({
       id: shortText,
       isLimited: flag,
       isAwaited: flag,
+      isOfReply: flag,
       isLastTry: flag,
       heir: shortText.optional(),
     })

@@ -116,6 +116,7 @@ function readAccount({ account = '', accountFlags = '' }: Entries): AccountAddre
     id,
     isLimited: flags.includes('b'),
     isAwaited: flags.includes('w'),
+    isOfReply: flags.includes('r'),
     isLastTry: flags.includes('l'),
     heir,
   };
@@ -125,10 +126,13 @@ function writeAccountFlags({
   id,
   isLimited,
   isAwaited,
+  isOfReply,
   isLastTry,
   heir,
 }: AccountAddress): string | undefined {
-  const flags = [isLimited && 'b', !isLimited && isAwaited && 'w', isLastTry && 'l'].filter(Boolean).join('');
+  const flags = [isLimited && 'b', !isLimited && isAwaited && 'w', isLastTry && 'l', isOfReply && 'r']
+    .filter(Boolean)
+    .join('');
   if (heir) return [tagOfAccount(id), flags, heir].join('/');
   return flags ? [tagOfAccount(id), flags].join('/') : undefined;
 }

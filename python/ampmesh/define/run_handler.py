@@ -50,7 +50,7 @@ class Reply[Value]:
     def __init__(self, connection: Connection, scope: Scope, run: Callable[[], Awaitable[Value]]) -> None:
         self._connection = connection
         self._life = scope.life
-        self._account = scope.terms.account
+        self._account = scope.terms.account and replace(scope.terms.account, is_of_reply=True)
         self._costs: set[object] = set()
 
         self.task = asyncio.ensure_future(self._run(replace(scope, ends_at=None, on_cost=self._note_cost), run))

@@ -20,6 +20,15 @@ class AccountAddress:
     """The account has a budget that this work may outlive. An LLM call waits for it only while its durable run may be
     moving.
     """
+    is_of_reply: bool = False
+    """The work serves a bid, an offer or a ballot. Its request can end without it, so an LLM call needs an open
+    account.
+    """
+
+    @property
+    def needs_answer(self) -> bool:
+        """Whether an LLM call waits while the account cannot be asked."""
+        return self.is_limited or self.is_of_reply
 
 
 def to_limited_id(id: str) -> str:
@@ -37,6 +46,7 @@ def outlive_account(account: AccountAddress | None, is_awaited: bool = False) ->
 
     It `is_awaited` if a durable run waits for it.
     """
+    account = account and replace(account, is_of_reply=False)
     if account is None or not (account.is_limited or account.is_awaited):
         return account
     return replace(account, is_limited=False, is_awaited=is_awaited and account.heir is not None)

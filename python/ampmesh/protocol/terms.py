@@ -30,6 +30,7 @@ ACCOUNT_FIELDS: Fields = {
     "id": ("id", str),
     "isLimited": ("is_limited", bool),
     "isAwaited": ("is_awaited", bool),
+    "isOfReply": ("is_of_reply", bool),
     "isLastTry": ("is_last_try", bool),
     "heir": ("heir", str),
 }

@@ -87,11 +87,12 @@ def _read_account(entries: dict[str, str]) -> AccountAddress | None:
     tag, flags, heir = _split(entries.get("ampmesh-terms", ""), 3)
     if tag != id[-ACCOUNT_TAG_LENGTH:]:
         return AccountAddress(requester, id)
-    return AccountAddress(requester, id, "b" in flags, "l" in flags, heir or None, "w" in flags)
+    return AccountAddress(requester, id, "b" in flags, "l" in flags, heir or None, "w" in flags, "r" in flags)
 
 
 def _write_account_flags(account: AccountAddress) -> str | None:
     flags = ("b" if account.is_limited else "w" * account.is_awaited) + "l" * account.is_last_try
+    flags += "r" * account.is_of_reply
     tag = account.id[-ACCOUNT_TAG_LENGTH:]
     if account.heir:
         return f"{tag}/{flags}/{account.heir}"

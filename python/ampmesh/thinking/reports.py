@@ -20,6 +20,8 @@ REPORT_SECONDS = 5
 LEASE_SECONDS = 12
 # A bill needs only these steps. Mail has no reply, so an `ask` only says that a thought is open.
 STEPS_BY_MAIL = {"ask": "alive", "end": "end", "hired": "hired"}
+# The answers of an account whose bill is final.
+CLOSED_STATES = ("closed", "late")
 # The wait for the node to take a mail.
 MAIL_SECONDS = 1
 # The closed accounts, and the relays of ended replies, that still answer for leftover work.
@@ -90,14 +92,15 @@ class Reporter:
             return delivery
 
         # Without a budget, work that outlives its requester waits for the unreachable account only once.
-        if account.id not in self._unreachable or (account.is_awaited and report["step"] == "ask"):
+        is_awaited = (account.is_awaited or account.is_of_reply) and report["step"] == "ask"
+        if account.id not in self._unreachable or is_awaited:
             return await deliver_and_note()
         self._connection.spawn(deliver_and_note())
         return "unreachable"
 
     def note_closed(self, account: str, answer: str) -> None:
         """Call it with the answer to an `ask`. An LLM call of a reply that started now would not be on the bill."""
-        for on_closed, own in list(self.replies.items()) if answer in ("closed", "late") else []:
+        for on_closed, own in list(self.replies.items()) if answer in CLOSED_STATES else []:
             if own == account:
                 on_closed()
 

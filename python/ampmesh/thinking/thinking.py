@@ -13,7 +13,7 @@ from ..define.scope import read_scope, waiting_in_scope
 from ..protocol.account import AccountAddress
 from ..protocol.grants import Amounts
 from ..protocol.wire import AmpError, Message, new_id, remember
-from .reports import REPORT_SECONDS, TOTAL_MS, Granted
+from .reports import CLOSED_STATES, REPORT_SECONDS, TOTAL_MS, Granted
 
 KINDS = ("calls", "tokens", "cost")
 USED_UP_REASON = "The request's budget is used up"
@@ -81,13 +81,13 @@ class Thought:
     async def admit(self, demand: Amounts | None = None) -> Amounts | None:
         """Call it before each LLM call. With a `demand`, it returns the grant of a requester that has a budget.
 
-        Raises AMP-2102 if that budget is used up, or cannot be asked.
+        Raises AMP-2102 if that budget is used up or cannot be asked, or if a reply's request has ended.
         """
         if self.account is None:
             return None
 
         self._demand = demand
-        unanswered = ("wait", "unreachable") if self.account.is_limited else ("wait",)
+        unanswered = ("wait", "unreachable") if self.account.needs_answer else ("wait",)
         state = await self._ask()
         ends_at = time.monotonic() + TOTAL_MS / 1000
         if state == "unreachable" and self._is_awaited:
@@ -103,12 +103,10 @@ class Thought:
         self.outgoing.connection.reporter.note_closed(self.account.id, state)
         # This raises if that has cancelled the reply.
         read_scope()
+        if self.account.is_of_reply and state in (*unanswered, *CLOSED_STATES):
+            raise _unanswered("The requester no longer waits.")
         if state in unanswered or (state == "closed" and self.account.is_limited):
-            raise AmpError(
-                "AMP-2102",
-                "The requester's budget can no longer be asked.",
-                {"isOfCoalition": True, "origin": "nested", "cause": {"fault": "mesh"}},
-            )
+            raise _unanswered("The requester's budget can no longer be asked.")
         if state == "used-up":
             raise _used_up()
 
@@ -137,6 +135,10 @@ class Thought:
         self.is_unknown |= "tokens" not in used or is_partial or bool(unstated)
         self._unstated.update(unstated)
         self._is_calling = False
+
+
+def _unanswered(reason: str) -> AmpError:
+    return AmpError("AMP-2102", reason, {"isOfCoalition": True, "origin": "nested", "cause": {"fault": "mesh"}})
 
 
 def _used_up() -> AmpError:

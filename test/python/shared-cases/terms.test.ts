@@ -10,7 +10,7 @@ const sortEntries = (tracestate = '') => tracestate.split(',').sort();
 /** The terms as the table writes them, where an account has all of its flags. */
 function describe(terms: RequestTerms): unknown {
   const { by: _by, account, ...rest } = writeTerms(terms, cases.sender, 'typed').terms ?? {};
-  const flags = { isLimited: false, isAwaited: false, isLastTry: false };
+  const flags = { isLimited: false, isAwaited: false, isOfReply: false, isLastTry: false };
   const all = { ...rest, ...(account && { account: { ...flags, ...account } }) };
   return Object.keys(all).length === 0 ? null : all;
 }

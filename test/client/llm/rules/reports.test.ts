@@ -58,6 +58,24 @@ test.each<[Delivery[], boolean, boolean]>([
   },
 );
 
+test.each<[Delivery[], boolean]>([
+  [['open'], true],
+  [['refused'], true],
+  [['closed'], false],
+  [['late'], false],
+  [['unreachable', 'unreachable', 'open'], true],
+  [['unreachable', 'closed'], false],
+])('after the answers %j, the LLM call of a reply is admitted: %s', async (answers, isAdmitted) => {
+  const { agent, reports } = openWorker(...answers);
+  const init = { account: { ...account, isOfReply: true }, signal };
+  const outcome = observe(think(agent, init, ({ admit }) => admit().then(() => 'admitted')));
+  await pass(4_000);
+
+  const refusal = { error: { code: 'AMP-2102', facts: { isOfCoalition: true } } };
+  expect(outcome).toMatchObject(isAdmitted ? { value: 'admitted' } : refusal);
+  expect(reports.filter(({ step }) => step === 'ask')).toHaveLength(answers.length);
+});
+
 test('a call waits five minutes for a budget that cannot be asked', async () => {
   const { agent } = openWorker('unreachable');
   const outcome = observe(think(agent, { account: limited, signal }, ({ admit }) => admit()));

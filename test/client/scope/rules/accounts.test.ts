@@ -3,7 +3,7 @@
 import { expect, test } from 'vitest';
 import { Account } from '../../../../client/thinking/index.ts';
 import { sendReport } from '../../../../client/thinking/send-report.ts';
-import { toAccountAddress } from '../../../../protocol/calls/index.ts';
+import { outliveAccount, toAccountAddress, toReplyAccount } from '../../../../protocol/calls/index.ts';
 import { useFakeTime } from '../../../harness/fake-time.ts';
 import { linkAgents } from './linked-agents.ts';
 
@@ -52,6 +52,26 @@ test.each([
   lose(boss);
   expect(await think(inner)).toEqual([answer]);
   expect(inner.hasRefused).toBe(false);
+});
+
+test.each([{}, { calls: 9 }])(
+  'below a reply, the budget %o admits only calls that it bills',
+  async (budget) => {
+    const { boss, lead, outer, think, lose } = nest(budget);
+    const inner = new Account(lead, { outer: toReplyAccount(outer.address) });
+    expect(await think(inner)).toEqual(['open']);
+
+    await outer.close();
+    expect(await think(inner)).toEqual(['closed']);
+    lose(boss);
+    expect(await think(inner)).toEqual(['wait']);
+
+    expect(inner).toMatchObject({ hasRefused: false, spent: { calls: 1 }, address: { isOfReply: true } });
+  },
+);
+
+test('a call with a key outlives the reply that has made it', () => {
+  expect(outliveAccount(toReplyAccount(nest().outer.address), false)?.isOfReply).toBeUndefined();
 });
 
 test('nested work stops if its outer budget has moved away', async () => {
