@@ -123,7 +123,8 @@ export class Interpreter {
 
   async #handle(id: string, self: Self, kind: Frame['kind'], work?: SkillWork): Promise<string> {
     const { action: cause, body, runs } = this.#history.orders.get(id)!;
-    const frameId = kind === 'keep' ? `${id}@${self.name}` : `f${this.#frameCount++}`;
+    // The attempts of one durable run share a frame. A part that is given again makes new runs, with bills of their own.
+    const frameId = kind === 'keep' ? `${id}@${self.name} ${work!.id}` : `f${this.#frameCount++}`;
     const frame: Frame = { id: frameId, kind, self, cause, work, waits: new Set() };
     runs.push(frame);
 

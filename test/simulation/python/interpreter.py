@@ -148,7 +148,7 @@ class Interpreter:
     async def _handle(self, id: str, agent: Agent, kind: str, task: Task | None = None) -> str:
         history = self._history
         order = history.orders[id]
-        frame_id = f"{id}@{agent.name}" if kind == "keep" else f"f{len(history.frames)}"
+        frame_id = f"{id}@{agent.name} {task.id}" if task and kind == "keep" else f"f{len(history.frames)}"
         frame = history.open_frame(frame_id, kind, agent, order.action, task)
         order.runs.append(frame)
 
