@@ -1,4 +1,5 @@
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
+import { searchSkill } from '../own-marks.ts';
 import { accessActions, decide, type Resource } from './decide.ts';
 import { type DailyUsage, Gate } from './gate.ts';
 import type { Identity } from './identity.ts';
@@ -8,6 +9,8 @@ const office: Identity = { agent: 'a', signer: 'office', node: 'office', groups:
 const erik: Identity = { ...office, signer: 'token', person: 'erik', groups: ['finance'] };
 const bob: Identity = { ...office, signer: 'laptop', node: 'laptop', person: 'bob', machineOwner: 'bob' };
 const guest: Identity = { ...erik, limits: { folders: ['f'], agents: [], tools: [] } };
+const guestOfAgent: Identity = { ...erik, limits: { folders: [], agents: ['h'], tools: [] } };
+const server: Identity = { ...office, isServeOnly: true };
 const open: Resource = { kind: 'queue', name: 'pay' };
 const restricted: Resource = { ...open, audience: ['finance'] };
 
@@ -28,9 +31,54 @@ test.each<[Identity, Resource, string]>([
   [bob, { ...restricted, owner: bob }, 'owner owner -personal-machine owner'],
   [guest, restricted, '-guest -guest -guest -guest'],
   [guest, { ...restricted, kind: 'folder', did: 'f' }, 'audience -guest -guest -guest'],
+  [guest, { ...open, kind: 'folder', did: 'g' }, '-guest -guest -guest -guest'],
+  [guest, { ...open, kind: 'agent', did: 'f' }, '-guest -guest -guest -guest'],
+  [guestOfAgent, { ...open, kind: 'agent', did: 'h' }, 'open -guest -guest -guest'],
+  [guestOfAgent, { ...open, kind: 'skill', did: 'h' }, '-guest -guest -guest -guest'],
+  [erik, { ...open, kind: 'agent' }, 'open open -not-trusted -not-trusted'],
+  [erik, { ...restricted, owner: bob }, 'audience -reserved-name -not-trusted -not-trusted'],
+  [server, open, '-serve-only -serve-only -serve-only -serve-only'],
+  [server, { ...open, kind: 'directory' }, 'open -serve-only -serve-only -serve-only'],
+  [server, { ...open, kind: 'question' }, 'open -serve-only -serve-only -serve-only'],
+  [server, { ...open, kind: 'folder' }, '-serve-only owner -serve-only -serve-only'],
+  [server, { kind: 'skill', name: searchSkill }, '-serve-only owner -serve-only -serve-only'],
+  [server, { kind: 'skill', name: 'amp-source-logs' }, '-serve-only owner -serve-only -serve-only'],
+  [server, { kind: 'skill', name: 'pay' }, '-serve-only -serve-only -serve-only -serve-only'],
+  [server, { kind: 'queue', name: searchSkill }, '-serve-only -serve-only -serve-only -serve-only'],
 ])('row %# names the rules for use, serve, store and administer', (who, resource, rules) => {
   const decisions = accessActions.map((action) => decide(who, action, resource));
   expect(decisions.map(({ isAllowed, rule }) => (isAllowed ? rule : `-${rule}`)).join(' ')).toBe(rules);
+});
+
+const folder: Resource = { kind: 'folder', name: 'pay', audience: ['legal'], owner: bob };
+const question: Resource = { ...folder, kind: 'question', audience: ['finance'] };
+
+test.each<[string, Identity, Resource, string]>([
+  ['a folder’s owner', bob, folder, '-not-in-audience'],
+  ['a folder’s owner, with the team', bob, { ...folder, admitsTeam: true }, 'owner'],
+  ['another person, with the team', erik, { ...folder, admitsTeam: true }, '-not-in-audience'],
+  ['a question’s requester', bob, question, 'owner'],
+  ['its audience', { ...erik, actsForOthers: true }, question, 'audience'],
+  ['its audience on another’s machine', { ...erik, machineOwner: 'cy' }, question, '-not-in-audience'],
+  ['a trusted machine', office, question, 'trusted-machine'],
+  ['an outsider’s trusted machine', { ...office, person: 'cy' }, question, '-not-in-audience'],
+  ['an outsider’s token', { ...office, signer: 'token' }, question, '-not-in-audience'],
+])('the use by %s has its rule', (_, who, resource, expected) => {
+  const { isAllowed, rule } = decide(who, 'use', resource);
+  expect(isAllowed ? rule : `-${rule}`).toBe(expected);
+});
+
+test('a gate charges neither a refused request, nor a question about the budget, nor an unlimited resource', () => {
+  const save = vi.fn();
+  const gate = new Gate({ load: () => undefined, save });
+
+  expect(gate.pass(bob, { ...folder, daily: 2 }, 0).rule).toBe('not-in-audience');
+  expect(gate.pass(bob, { ...open, daily: 2 }, 0, 0).isAllowed).toBe(true);
+  expect(gate.pass(bob, open, 0).isAllowed).toBe(true);
+  expect(save).not.toHaveBeenCalled();
+
+  gate.pass(office, { ...open, daily: 2 }, 2 * 86_400_000 - 1);
+  expect(save.mock.calls).toEqual([[{ day: 1, counts: { 'for office': 1 } }]]);
 });
 
 test('a daily budget counts for each person and day, and a new key does not renew it', () => {
