@@ -8,14 +8,24 @@ beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());
 
 /** What a server has last reported. The node has never heard from one without it. */
-type Report = { readonly calls: number; readonly slots: number; readonly ageMs?: number } | undefined;
+type Report =
+  | {
+      readonly calls: number;
+      readonly slots: number;
+      readonly ageMs?: number;
+      readonly isDown?: boolean;
+      readonly isSlow?: boolean;
+    }
+  | undefined;
 
 function openPool(reports: readonly Report[]): ServerPool {
-  const states = createServerStates({ reasonOf: () => undefined, begin: () => () => undefined });
+  const reasonOf = (_: string, key: string) => (reports[Number(key)]?.isSlow ? 'slow' : undefined);
+  const states = createServerStates({ reasonOf, begin: () => () => undefined });
   const servers = reports.map((report, at) => {
     const server = { credential: { agent: String(at) }, model: { name: 'm' }, slots: 4 } as CatalogEntry;
     if (report !== undefined) {
-      const { calls, slots, ageMs = 0 } = report;
+      const { calls, slots, ageMs = 0, isDown } = report;
+      if (isDown) states.stateOf(server).restsUntilMs = Infinity;
       Object.assign(states.stateOf(server), { otherCalls: calls, slots, heardAtMs: Date.now() - ageMs });
     }
     return server;
@@ -83,6 +93,36 @@ test.each<[string, Report]>([
 test('a server far above the mean load gets no opening', () => {
   const idle = { calls: 0, slots: 40 };
   expect(shareOfFirst([{ calls: 20, slots: 40 }, idle, idle])).toBe(0);
+});
+
+test.each([{ isDown: true }, { isSlow: true }, { calls: 4 }])('a server with %j gets no opening', (state) => {
+  const idle = { calls: 0, slots: 4 };
+  const pool = openPool([{ ...idle, ...state }, idle]);
+  expect(new Set(requests.slice(0, 50).map((request) => pool.findHome(request)))).toEqual(new Set(['1']));
+});
+
+test('an opening has no home in a pool of one server, or if all are down', () => {
+  const down = { calls: 0, slots: 4, isDown: true };
+  expect(openPool([undefined]).findHome(requests[0]!)).toBeUndefined();
+  expect(openPool([down, down]).findHome(requests[0]!)).toBeUndefined();
+});
+
+test('all servers of a large pool get openings, also before any has reported', () => {
+  expect(new Set(findHomes(range(30).map(() => undefined))).size).toBe(30);
+  expect(shareOfFirst([{ calls: 0, slots: 4, ageMs: 60_000 }, undefined])).toBeCloseTo(0.5, 1);
+});
+
+test('the mean load is read again after 250 ms', () => {
+  const idle = { calls: 0, slots: 4 };
+  const pool = openPool([{ calls: 8, slots: 4, ageMs: 9_900 }, { calls: 4, slots: 4 }, idle]);
+  const isBusyUsed = () => requests.some((request) => pool.findHome(request) === '1');
+  expect(isBusyUsed()).toBe(true);
+
+  // The first server's report expires meanwhile, which lowers the mean.
+  vi.advanceTimersByTime(250);
+  expect(isBusyUsed()).toBe(true);
+  vi.advanceTimersByTime(1);
+  expect(isBusyUsed()).toBe(false);
 });
 
 test('a short prompt prefers no server', () => {

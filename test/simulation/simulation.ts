@@ -1,6 +1,8 @@
 /** What the workloads, the faults and the checks of one run share. */
 import type { Agent } from 'ampmesh/client';
 import type { TestMesh } from 'ampmesh/testing';
+import { sleep } from '../../client/connection/index.ts';
+import { isErrorNamed } from '../../protocol/errors.ts';
 import { fieldsOf } from '../../protocol/fields-of.ts';
 import type { VirtualWorld } from '../../testing/virtual-world.ts';
 import { type Fault, isOneOf, type Plan } from './plans/plan.ts';
@@ -41,6 +43,22 @@ export function areSpared({ plan, faults }: Simulation, ...placements: (Placemen
   const isElsewhere = (fault: Fault) =>
     isOneOf(['crash', 'kill', 'stop', 'freeze', 'disk'], fault) && !nodes.includes(fault.node);
   return isGentle(plan) || faults.every(isElsewhere);
+}
+
+/**
+ * A node that is cut off before it has heard of the keepers starts a Raft group of its own, which lacks the others' work
+ * until they merge. Only while there are several groups, a request for missing work is repeated.
+ */
+export async function afterMerge({ virtual }: Simulation, request: () => Promise<unknown>): Promise<unknown> {
+  for (;;) {
+    try {
+      return await request();
+    } catch (error) {
+      const groups = virtual.world.places.flatMap(({ peer }) => peer?.keeping.made?.machine.group?.id ?? []);
+      if (!isErrorNamed(error, 'no-such-task') || new Set(groups).size < 2) throw error;
+      await sleep(1_000);
+    }
+  }
 }
 
 export function describeError(error: unknown): string {

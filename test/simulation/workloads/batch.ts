@@ -4,7 +4,7 @@ import { sleep } from '../../../client/connection/index.ts';
 import { isErrorNamed } from '../../../protocol/errors.ts';
 import type { BatchPlan } from '../plans/plan.ts';
 import { isGentle } from '../plans/severity.ts';
-import type { Simulation, Workload } from '../simulation.ts';
+import { afterMerge, type Simulation, type Workload } from '../simulation.ts';
 import { BatchWorkers } from './batch-workers.ts';
 import { BatchChecks, type SettledBatch } from './check-batch.ts';
 
@@ -78,9 +78,9 @@ export async function startBatch(simulation: Simulation, plan: BatchPlan): Promi
         await sleep(afterMs);
         checks.checkLimit(limit);
         simulation.note(`owner: ${kind}`);
-        await operations[kind]();
+        await afterMerge(simulation, operations[kind]);
       }
-      await runs.follow(id);
+      await afterMerge(simulation, operations.follow);
     },
 
     async check() {
