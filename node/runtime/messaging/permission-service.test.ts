@@ -107,7 +107,7 @@ test('a node with a full disk takes only messages that it need not store', () =>
 });
 
 test('a write counts against the daily quota', () => {
-  const checked = openService().judge(toAgent('a', asker), { type: 'claim' } as Draft, 2 ** 30);
+  const checked = openService().judge(toAgent('a', asker), { type: 'claim' } as never, 2 ** 30);
   expect(codeOf(checked)).toBe('AMP-1708');
 });
 

@@ -16,7 +16,7 @@ function listTakers(step: object): Promise<string[]> {
 
     const flows = openFlows(mesh.user.agent);
     const last = { ask: 'Paint', who: 'painter-1', timeout: '1s', after: 'first' };
-    const id = await flows.start({ set: { city: 'Oslo' }, steps: { first: step, last } });
+    const id = await flows.start({ set: { city: 'Oslo' }, steps: { first: step as typeof last, last } });
     expect((await flows.result(id)).steps[0]).toMatchObject({ state: 'undone' });
     return takers;
   });

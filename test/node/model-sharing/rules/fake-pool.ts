@@ -12,7 +12,9 @@ import { observe, pass } from '../../../harness/fake-time.ts';
 import { partial } from '../../../harness/partial.ts';
 import { toAnswer, toChat } from './requests.ts';
 
-export type CallInit = Partial<Omit<RoutedCall, 'caller'>> & { readonly caller?: Partial<Caller> };
+export type CallInit = Partial<Omit<RoutedCall, 'caller'>> & {
+  readonly caller?: Partial<Caller> | undefined;
+};
 
 export const toServer = (name: string, more: object = {}) =>
   partial<CatalogEntry>({
