@@ -1,7 +1,9 @@
 import { Readable } from 'node:stream';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { partial } from '../../test/harness/partial.ts';
 import { ServerExchange } from './ask-server.ts';
+import { EngineProgress } from './engine-progress.ts';
+import type { EngineLoad } from './engine-slots.ts';
 import { readRequest } from './inference-request.ts';
 import type { Call } from './served-call.ts';
 
@@ -89,4 +91,119 @@ test.each([
     isComplete: false,
     used: { input: 0, output: 0, cost: 0 },
   });
+});
+
+/** Ten calls run at this server, and none of them ever gets a reply. Its gauges are read each second. */
+function startEngine() {
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  const progress = new EngineProgress();
+  let load: EngineLoad = { running: 10, waiting: 0, usage: 0.5, written: 0 };
+
+  async function pass(seconds: number, read: (last: EngineLoad) => EngineLoad | undefined): Promise<void> {
+    for (let second = 0; second < seconds; second++) {
+      await vi.advanceTimersByTimeAsync(1_000);
+      const next = read(load);
+      load = next ?? load;
+      progress.note(next);
+    }
+  }
+
+  function callLlm(model: object = {}) {
+    const left = new AbortController();
+    const sent: Record<string, unknown>[] = [];
+    function post(_server: unknown, _request: unknown, text: string, signal: AbortSignal) {
+      sent.push(JSON.parse(text));
+      return new Promise((_, reject) => signal.addEventListener('abort', () => reject(signal.reason)));
+    }
+
+    const call = partial<Call>({
+      route,
+      post,
+      progress,
+      model,
+      signal: left.signal,
+      head: { isRead: true },
+      allowance: {},
+      learned: { refusedFields: new Set() },
+    });
+    const fields = { messages: [{ role: 'user', content: 'Tell a story.' }] };
+    const exchange = new ServerExchange(call, readRequest(route, Buffer.from('{}'), fields), fields);
+    const onEnd = vi.fn();
+    exchange.ask().catch(onEnd);
+    return { exchange, onEnd, isStream: sent[0]!.stream === true, cancel: () => left.abort() };
+  }
+
+  return { pass, callLlm };
+}
+
+const writing = (tokensPerCall: number) => (last: EngineLoad) => ({
+  ...last,
+  running: 10,
+  written: last.written! + 10 * tokensPerCall,
+});
+
+test.each([
+  ['counts its tokens', false, writing(30), {}],
+  ['has a price', true, writing(30), { price: { in: 1, out: 2 } }],
+  ['is very slow', true, writing(2), {}],
+  ['counts no tokens', true, (last: EngineLoad) => ({ ...last, written: undefined }), {}],
+  ['no longer states its gauges', true, () => undefined, {}],
+])('a server that %s gets `self.llm` with stream: %s', async (_, isStream, read, model) => {
+  const { pass, callLlm } = startEngine();
+  expect(callLlm(model).isStream).toBe(true);
+
+  await pass(2, writing(30));
+  await pass(1, read);
+  expect(callLlm(model).isStream).toBe(isStream);
+});
+
+test('a cancelled call without a stream costs what the server has written for it', async () => {
+  const { pass, callLlm } = startEngine();
+  await pass(2, writing(30));
+
+  const { exchange, onEnd, cancel } = callLlm();
+  await pass(3, writing(30));
+  await pass(20, writing(0));
+  await pass(2, writing(10));
+  await vi.advanceTimersByTimeAsync(500);
+  cancel();
+  await vi.advanceTimersByTimeAsync(0);
+
+  expect(onEnd).toHaveBeenCalled();
+  expect(exchange.used.output).toBe(3 * 30 + 2.5 * 10);
+  expect(vi.getTimerCount()).toBe(0);
+});
+
+test.each([
+  ['a pause', (last: EngineLoad) => ({ ...last, running: 0 }), 3_600_000],
+  ['a short pause', (last: EngineLoad) => ({ ...last, running: 0 }), 3_000],
+  ['a restart', (last: EngineLoad) => ({ ...last, written: 0 }), 0],
+])('%s of the server does not change the bill of the next call', async (_, read, idleMs) => {
+  const { pass, callLlm } = startEngine();
+  await pass(2, writing(30));
+  await pass(1, read);
+  await vi.advanceTimersByTimeAsync(idleMs);
+
+  const { exchange } = callLlm();
+  await pass(4, writing(30));
+  expect(exchange.used.output).toBeOneOf([120, 121]);
+});
+
+test.each([
+  ['stand still', writing(0)],
+  ['cannot be read', () => undefined],
+])('a call without a stream ends if the gauges %s for two minutes', async (_, read) => {
+  const { pass, callLlm } = startEngine();
+  await pass(2, writing(30));
+
+  const { onEnd } = callLlm();
+  // The server reads a long prompt, and then writes a long answer.
+  await pass(200, (last) => ({ ...last, usage: last.usage + 0.001 }));
+  await pass(200, writing(30));
+  await pass(119, read);
+  expect(onEnd).not.toHaveBeenCalled();
+
+  await pass(1, read);
+  expect(onEnd).toHaveBeenCalled();
 });

@@ -5,6 +5,7 @@ import { pickReplyHeaders, type RequestFields } from '../../protocol/models/apis
 import { findCost, type TokenCounts } from '../../protocol/models/model-prices.ts';
 import { classifyRefusal, mayBeAboutSize } from '../../protocol/models/provider-refusals.ts';
 import { AnswerLimit } from './answer-limit.ts';
+import type { WatchedCall } from './engine-progress.ts';
 import type { InferenceRequest } from './inference-request.ts';
 import type { Call } from './served-call.ts';
 import { type Answer, readAnswer } from './upstream.ts';
@@ -23,6 +24,8 @@ export interface ServerReply {
 interface Try {
   readonly startedAtMs: number;
   readonly isStream: boolean;
+  /** Set if the server's gauges replace the stream. */
+  watched?: WatchedCall;
   answer?: Answer;
   /** The server has refused it, or its connection has failed while the caller was still there. */
   hasFailed?: boolean;
@@ -102,13 +105,16 @@ export class ServerExchange {
 
   /** Sends the request, and again as long as its API can adapt it to the server's refusal. */
   async #send(): Promise<{ readonly reply: ServerReply; readonly isAboutSize?: boolean }> {
-    const { route, server, model, head, learned, signal, post } = this.#call;
+    const { route, server, model, head, learned, signal, post, progress } = this.#call;
     const { refusedFields } = learned;
     const request = this.#request;
     const { api } = request;
 
-    // A server stops a cancelled stream, and the node has then seen what it will bill.
-    const isCollected = head.isRead === true && !request.isStream && !refusedFields.has('stream');
+    // A stream shows a silent server, and what a cancelled call has written. Gauges show both for a fraction of the
+    // CPU time, but too roughly for a price.
+    const isRead = head.isRead === true && !request.isStream;
+    const isWatched = isRead && model.price === undefined && progress?.isKnown === true;
+    const isCollected = isRead && !isWatched && !refusedFields.has('stream');
     const sent = { ...this.#fields, model: model.name, ...(isCollected && { stream: true }) };
     const options = { route, provider: model.api, outputMax: this.#limit.tokens, refusedFields };
     const prepared = api.prepare(sent, options);
@@ -116,7 +122,8 @@ export class ServerExchange {
     for (;;) {
       const current: Try = { startedAtMs: Date.now(), isStream: request.isStream || isCollected };
       this.#tries.push(current);
-      const response = await post(server, request, JSON.stringify(sent), signal);
+      if (isWatched) current.watched = progress.watch(signal);
+      const response = await post(server, request, JSON.stringify(sent), current.watched?.signal ?? signal);
       this.replyMs = Date.now() - current.startedAtMs;
 
       const status = response.statusCode!;
@@ -157,7 +164,7 @@ export class ServerExchange {
   }
 
   /** The usage that the server has stated, or else an estimate. A server that fails is paid only for what it has sent. */
-  #count({ startedAtMs, isStream, answer, ...sent }: Try): TokenCounts {
+  #count({ startedAtMs, isStream, watched, answer, ...sent }: Try): TokenCounts {
     const { allowance } = this.#call;
     const { demand } = this.#request;
     const { usage, isUsagePartial, fault, contentCount = 0 } = answer?.completion ?? {};
@@ -166,7 +173,8 @@ export class ServerExchange {
     const hasFailed = sent.hasFailed === true || fault !== undefined;
     if (hasFailed && contentCount === 0) return usage ?? { input: 0, output: 0 };
 
-    const unseen = isStream ? 0 : ((Date.now() - startedAtMs) / 1_000) * unseenTokensPerSecond;
+    const guessed = isStream ? 0 : ((Date.now() - startedAtMs) / 1_000) * unseenTokensPerSecond;
+    const unseen = watched?.countWritten() ?? guessed;
     const written = Math.ceil(answer?.estimateOutput() || unseen) * Math.sign(demand.answers);
     const output = allowance.outputMax === undefined ? written : Math.min(written, allowance.output);
     return { input: hasFailed ? 0 : (demand.prompt ?? demand.input), ...usage, output };

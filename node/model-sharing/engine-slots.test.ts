@@ -1,5 +1,8 @@
-import { expect, test } from 'vitest';
-import { type EngineLoad, readGauges, SlotEstimate } from './engine-slots.ts';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import type { ModelServer } from '../../protocol/models/shared-models.ts';
+import { partial } from '../../test/harness/partial.ts';
+import type { ModelService } from '../llm-scheduler/index.ts';
+import { type EngineLoad, EngineSlots, readGauges, SlotEstimate } from './engine-slots.ts';
 
 test.each([
   [
@@ -33,6 +36,44 @@ test.each([
     '\n',
   );
   expect(readGauges(text)).toEqual({ running: 7, waiting: 2, usage: 0.5 });
+});
+
+test.each([
+  [['vllm:generation_tokens_total{engine="0"} 30.0', 'vllm:generation_tokens_total{engine="1"} 4.0'], 34],
+  [
+    [
+      'sglang:realtime_tokens_total{mode="decode",tp_rank="0"} 34',
+      'sglang:realtime_tokens_total{mode="prefill_compute",tp_rank="0"} 900',
+    ],
+    34,
+  ],
+  [['sglang:generation_tokens_total 34'], undefined],
+])('the counters %j show %s tokens written so far', (lines, written) => {
+  expect(readGauges(['vllm:num_requests_running 1', ...lines].join('\n'))!.written).toBe(written);
+});
+
+test('written slots stay, although the gauges are read', async () => {
+  vi.useFakeTimers();
+  let written = 0;
+  vi.stubGlobal('fetch', async () => {
+    written += 30;
+    return { text: async () => `vllm:num_requests_running 1\nvllm:generation_tokens_total ${written}` };
+  });
+  onTestFinished(() => void vi.useRealTimers().unstubAllGlobals());
+
+  const setSlots = vi.fn();
+  const engines = new EngineSlots(
+    partial<ModelService>({ setSlots, loadOf: () => ({ running: 1, slots: 7 }) }),
+  );
+  const url = 'http://127.0.0.1/v1';
+  await engines.add(partial<ModelServer>({ url, slots: 7 }));
+  engines.follow(url);
+  await vi.advanceTimersByTimeAsync(2_000);
+
+  expect(engines.progressOf(url)!.isKnown).toBe(true);
+  expect(engines.slotsOf(url)).toBe(7);
+  engines.remove(url);
+  expect(setSlots).not.toHaveBeenCalled();
 });
 
 test('another server has no gauges', () => {

@@ -5,6 +5,7 @@
  */
 import type { ModelServer } from '../../protocol/models/shared-models.ts';
 import type { ModelService } from '../llm-scheduler/index.ts';
+import { EngineProgress } from './engine-progress.ts';
 
 /**
  * The prompt tokens that a server has looked up in its prefix cache since its start, and how many of them it has
@@ -21,6 +22,8 @@ export interface EngineLoad {
   /** The share of the KV cache that running calls hold. */
   readonly usage: number;
   readonly cache?: CacheCounts | undefined;
+  /** The output tokens since the server's start, if it counts them at each step. */
+  readonly written?: number | undefined;
 }
 
 const slotLimits = { min: 4, first: 24, max: 1_000 };
@@ -42,6 +45,9 @@ const gauges = {
   usage: /^(?:vllm:(?:kv|gpu)_cache_usage_perc|sglang[:_]token_usage)(?:\{.*\})? (\S+)/gm,
   queries: /^(?:vllm:prefix_cache_queries|sglang[:_]prompt_tokens)_total(?:\{.*\})? (\S+)/gm,
   hits: /^(?:vllm:prefix_cache_hits|sglang[:_]cached_tokens)_total(?:\{.*\})? (\S+)/gm,
+  // SGLang's `generation_tokens_total` grows only when a call ends.
+  written:
+    /^(?:vllm:generation_tokens_total(?:\{.*\})?|sglang:realtime_tokens_total\{.*mode="decode".*\}) (\S+)/gm,
 };
 
 /** A server with several engines has a value for each. Returns `undefined` for any other text. */
@@ -51,6 +57,7 @@ export function readGauges(text: string): EngineLoad | undefined {
   const sum = (values: readonly number[]) => values.reduce((total, value) => total + value, 0);
   const running = read(gauges.running);
   const queries = read(gauges.queries);
+  const written = read(gauges.written);
   if (running.length === 0) return undefined;
 
   return {
@@ -58,6 +65,7 @@ export function readGauges(text: string): EngineLoad | undefined {
     waiting: sum(read(gauges.waiting)),
     usage: Math.max(0, ...read(gauges.usage)),
     cache: queries.length === 0 ? undefined : { queries: sum(queries), hits: sum(read(gauges.hits)) },
+    written: written.length === 0 ? undefined : sum(written),
   };
 }
 
@@ -87,7 +95,9 @@ export class SlotEstimate {
 }
 
 interface Engine {
-  readonly estimate: SlotEstimate;
+  /** Absent if somebody has written the server's slots. */
+  readonly estimate: SlotEstimate | undefined;
+  readonly progress: EngineProgress;
   readonly gaugeUrl: string;
   readonly headers: ModelServer['headers'];
   isFollowed: boolean;
@@ -108,8 +118,9 @@ export class EngineSlots {
   async add(server: ModelServer): Promise<void> {
     const { url, headers, isHosted, slots } = server;
     this.remove(url);
-    if (isHosted || slots !== undefined || this.#scheduler.hasWrittenSlots(url)) return;
+    if (isHosted) return;
 
+    const hasWrittenSlots = slots !== undefined || this.#scheduler.hasWrittenSlots(url);
     this.#wanted.set(url, server);
     for (const path of gaugePaths) {
       const gaugeUrl = url.replace(/\/v1\/?$/, '') + path;
@@ -117,7 +128,8 @@ export class EngineSlots {
       if (load === undefined || this.#wanted.get(url) !== server) continue;
 
       this.#engines.set(url, {
-        estimate: new SlotEstimate(),
+        estimate: hasWrittenSlots ? undefined : new SlotEstimate(),
+        progress: new EngineProgress(),
         gaugeUrl,
         headers,
         isFollowed: false,
@@ -129,16 +141,21 @@ export class EngineSlots {
 
   remove(url: string): void {
     this.#wanted.delete(url);
-    if (this.#engines.delete(url)) this.#scheduler.setSlots(url, undefined);
+    if (this.#engines.get(url)?.estimate !== undefined) this.#scheduler.setSlots(url, undefined);
+    this.#engines.delete(url);
   }
 
   /** The number of slots that the calls of stored runs may fill. */
   slotsOf(url: string): number {
-    return this.#engines.get(url)?.estimate.slots ?? this.#scheduler.loadOf(url).slots;
+    return this.#engines.get(url)?.estimate?.slots ?? this.#scheduler.loadOf(url).slots;
   }
 
   cacheOf(url: string): CacheCounts | undefined {
     return this.#engines.get(url)?.cache;
+  }
+
+  progressOf(url: string): EngineProgress | undefined {
+    return this.#engines.get(url)?.progress;
   }
 
   /** Call it when a call starts. The gauges are read for as long as the server has any. */
@@ -152,7 +169,8 @@ export class EngineSlots {
       engine.isFollowed = false;
       if (this.#engines.get(url) !== engine) return;
 
-      if (load !== undefined) engine.estimate.note(load);
+      if (load !== undefined) engine.estimate?.note(load);
+      engine.progress.note(load);
       engine.cache = load?.cache ?? engine.cache;
       this.#apply(url);
       if (this.#scheduler.loadOf(url).running > 0) this.follow(url);
@@ -160,6 +178,7 @@ export class EngineSlots {
   }
 
   #apply(url: string): void {
+    if (this.#engines.get(url)?.estimate === undefined) return;
     this.#scheduler.setSlots(url, Math.ceil(this.slotsOf(url) * (1 + spareShare)));
   }
 }

@@ -98,3 +98,20 @@ test('an event may arrive in single characters, with CRLF and several lines of d
   }
   expect(reader.completion).toMatchObject({ text: 'Tea', isEnded: true });
 });
+
+test('a stream has the same events wherever it is cut', () => {
+  const texts = [': ping\n\n', '\ndata: {"id":"a"}\r\n\r\n', 'data: {"id":\ndata: "b"}\n\n'];
+  const stream = texts.join('');
+
+  for (let first = 0; first <= stream.length; first++) {
+    for (let second = first; second <= stream.length; second++) {
+      const pieces = [stream.slice(0, first), stream.slice(first, second), stream.slice(second)];
+      const events = pieces.flatMap(createReplyReader(apiOf('/chat/completions')).read);
+      expect(events.map(({ text, data }) => [text, data.id])).toEqual([
+        [texts[0], undefined],
+        [texts[1], 'a'],
+        [texts[2], 'b'],
+      ]);
+    }
+  }
+});

@@ -3,6 +3,7 @@ import type { ServerHttp2Stream } from 'node:http2';
 import type { InferenceRoute, ModelFacts, ModelServer } from '../../protocol/models/shared-models.ts';
 import type { Allowance } from './allowance.ts';
 import type { AnswerSizes } from './answer-limit.ts';
+import type { EngineProgress } from './engine-progress.ts';
 import type { OnRefused } from './pacer.ts';
 import type { Post } from './upstream.ts';
 import type { CallHead, Used } from './wire.ts';
@@ -16,6 +17,8 @@ export interface Call {
   readonly allowance: Allowance;
   readonly signal: AbortSignal;
   readonly post: Post;
+  /** Absent if the server has no gauges. */
+  readonly progress: EngineProgress | undefined;
   /** The facts that earlier calls have shown of the model. */
   readonly learned: AnswerSizes & { readonly refusedFields: Set<string> };
   /** Stores the call's reservation, if it has a budget. */

@@ -57,6 +57,7 @@ export async function relayResponse(
   );
 
   const init = await head.promise;
-  if (!isEventStream(new Headers(init.headers))) await produced;
-  return new Response([204, 205, 304].includes(init.status!) ? null : body, init);
+  const response = new Response([204, 205, 304].includes(init.status!) ? null : body, init);
+  if (!isEventStream(response.headers)) await produced;
+  return response;
 }

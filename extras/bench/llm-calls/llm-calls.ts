@@ -7,7 +7,7 @@ import { type Endings, requireLoopbackOnly } from '../parties.ts';
 import { listReleases } from '../releases.ts';
 import { atMost, type BenchReport, describeMachine, readCpuMs, round, skippedGoal } from '../report.ts';
 import type { CallKind } from './make-calls.ts';
-import { startMockServer } from './mock-server.ts';
+import { plainModel, startMockServer } from './mock-server.ts';
 import { type CallPath, startGatewayPaths, startMeshPaths } from './start-paths.ts';
 
 export interface LlmCallsBenchInit {
@@ -21,11 +21,16 @@ export interface LlmCallsBenchInit {
 }
 
 const concurrency = 64;
-/** The first rounds only warm up. A round of 64 streams has 32,000 tokens, and a node reads the reply to `self.llm` as a stream. */
+/** The first rounds only warm up. A round of 64 streams has 32,000 tokens. */
 const plans = {
-  whole: { count: 320, warmingCount: 2, roundCount: 1 },
-  llm: { count: 64, warmingCount: 1, roundCount: 1 },
-  streamed: { count: 64, warmingCount: 0, roundCount: 1 },
+  withJit: {
+    whole: { count: 640, warmingCount: 3, roundCount: 3 },
+    streamed: { count: 64, warmingCount: 1, roundCount: 1 },
+  },
+  withoutJit: {
+    whole: { count: 256, warmingCount: 1, roundCount: 3 },
+    streamed: { count: 64, warmingCount: 0, roundCount: 1 },
+  },
   tiny: { count: 16, warmingCount: 0, roundCount: 1 },
 };
 
@@ -52,7 +57,10 @@ export async function runLlmCallsBench(init: LlmCallsBenchInit): Promise<BenchRe
   let figures: Record<string, number>;
 
   try {
-    const parts = { endings, folder, server: await startMockServer(endings, size === 'tiny' ? 1 : 25) };
+    const tokenMs = size === 'tiny' ? 1 : 25;
+    const server = await startMockServer(endings, tokenMs);
+    const plainServer = await startMockServer(endings, tokenMs, plainModel);
+    const parts = { endings, folder, server, plainServer };
     const paths = {
       ...(await startMeshPaths(parts)),
       ...(data && (await startGatewayPaths(parts, resolve(data)))),
@@ -77,11 +85,21 @@ export async function runLlmCallsBench(init: LlmCallsBenchInit): Promise<BenchRe
 
 /** The paths take turns, so that other load affects them alike. */
 async function measurePaths(paths: Record<string, CallPath>, { part, size, progress }: LlmCallsBenchInit) {
-  const planOf = (kind: CallKind) => (size === 'tiny' ? plans.tiny : plans[kind]);
+  function planOf({ hasJit }: CallPath, kind: CallKind) {
+    if (size === 'tiny') return plans.tiny;
+    const { whole, streamed } = hasJit ? plans.withJit : plans.withoutJit;
+    return kind === 'streamed' || kind === 'collected' ? streamed : whole;
+  }
   const cases = Object.entries(paths).flatMap(([name, path]) =>
     path.kinds
       .filter((kind) => part?.split(',').includes(kind) ?? true)
-      .map((kind) => ({ name: `${name}.${kind}`, path, kind, timesMs: [] as number[], ...planOf(kind) })),
+      .map((kind) => ({
+        name: `${name}.${kind}`,
+        path,
+        kind,
+        timesMs: [] as number[],
+        ...planOf(path, kind),
+      })),
   );
 
   // All plans end with the same round.

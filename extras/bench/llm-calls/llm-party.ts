@@ -2,7 +2,7 @@
 import type { NodeAddress } from '../../../client.ts';
 import { listReleases } from '../releases.ts';
 import { type CallOrder, makeCalls, makePrompt, postPrompt } from './make-calls.ts';
-import { model } from './mock-server.ts';
+import { model, plainModel } from './mock-server.ts';
 
 const { node, release }: { node: NodeAddress; release?: string } = JSON.parse(process.argv[2]!);
 const { defineAgent, defineSkill, startAgents } = (await listReleases(release)).at(-1)!.client;
@@ -12,9 +12,11 @@ const skill = defineSkill({ name: 'typescript', description: 'Calls an LLM', rea
     const order: CallOrder = JSON.parse(text);
     const client = self.modelClient();
 
-    await makeCalls(order, () =>
-      order.kind === 'llm' ? self.llm(makePrompt(), { model }) : postPrompt(client, order.kind),
-    );
+    await makeCalls(order, () => {
+      if (order.kind === 'llm') return self.llm(makePrompt(), { model });
+      if (order.kind === 'collected') return self.llm(makePrompt(), { model: plainModel });
+      return postPrompt(client, order.kind);
+    });
     return '';
   },
 );

@@ -9,6 +9,7 @@ import sys
 from ampmesh import Agent, Skill
 
 MODEL = "mock-8b"
+PLAIN_MODEL = "plain-8b"
 TOKEN_COUNT = 500
 PROSE = 'So the "sum" of both terms must equal that value,\nand hence we check each option in turn. '
 
@@ -27,6 +28,8 @@ async def make_calls(text: str) -> str:
         prompt = f"{next(numbers)} {PROSE * 22}"
         if order["kind"] == "llm":
             return await agent.llm(prompt, model=MODEL)
+        if order["kind"] == "collected":
+            return await agent.llm(prompt, model=PLAIN_MODEL)
 
         messages = [{"role": "user", "content": prompt}]
         body = {"model": MODEL, "messages": messages, "stream": order["kind"] == "streamed"}

@@ -1,8 +1,11 @@
 /** The calls of `bench llm-calls`. `llm_party.py` makes the same. */
 import { model, tokenCount } from './mock-server.ts';
 
-/** `llm` is `self.llm`, and the others are requests of a client of OpenAI's API. */
-export type CallKind = 'llm' | 'whole' | 'streamed';
+/**
+ * `llm` is `self.llm`. So is `collected`, but at a server without gauges, whose reply the node reads as a stream. The
+ * others are requests of a client of OpenAI's API.
+ */
+export type CallKind = 'llm' | 'collected' | 'whole' | 'streamed';
 
 export interface CallOrder {
   readonly kind: CallKind;
@@ -22,12 +25,16 @@ let promptCount = 0;
 /** It has 2 kB, and its opening is its own. */
 export const makePrompt = () => `${++promptCount} ${prose.repeat(22)}`;
 
-export async function postPrompt({ baseURL, apiKey, fetch }: Endpoint, kind: CallKind): Promise<string> {
+export async function postPrompt(
+  { baseURL, apiKey, fetch }: Endpoint,
+  kind: CallKind,
+  name = model,
+): Promise<string> {
   const messages = [{ role: 'user', content: makePrompt() }];
   const response = await fetch(`${baseURL}/chat/completions`, {
     method: 'POST',
     headers: { authorization: `Bearer ${apiKey}`, 'content-type': 'application/json' },
-    body: JSON.stringify({ model, messages, stream: kind === 'streamed' }),
+    body: JSON.stringify({ model: name, messages, stream: kind === 'streamed' }),
   });
   return response.text();
 }

@@ -1,11 +1,14 @@
-/** An LLM server that answers each prompt with 500 tokens. As in a real engine, one step gives every stream its next token. */
+/** A vLLM server that answers each prompt with 500 tokens. As in a real engine, one step gives every stream its next token. */
 import { once } from 'node:events';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { json } from 'node:stream/consumers';
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { Endings } from '../parties.ts';
 
 export const model = 'mock-8b';
+/** The model of a server without gauges. */
+export const plainModel = 'plain-8b';
 export const tokenCount = 500;
 
 const head = { id: 'chatcmpl-0123456789abcdef0123456789abcdef', created: 1, model };
@@ -20,11 +23,14 @@ const tokens = ['tok ', 'tok,'].map((content) => writeDelta({ content }, null));
 const streamEnd = `${tokens[1]}${writeDelta({}, 'stop')}${writeEvent({ choices: [], usage })}data: [DONE]\n\n`;
 
 /** Resolves with its origin. */
-export async function startMockServer(endings: Endings, tokenMs: number): Promise<string> {
+export async function startMockServer(endings: Endings, tokenMs: number, name = model): Promise<string> {
   const tokensLeft = new Map<ServerResponse, number>();
   let replyCount = 0;
+  let wholeCount = 0;
+  let writtenCount = 0;
 
   function step(): void {
+    writtenCount += tokensLeft.size;
     for (const [response, count] of tokensLeft) {
       if (count > 1) {
         tokensLeft.set(response, count - 1);
@@ -40,7 +46,11 @@ export async function startMockServer(endings: Endings, tokenMs: number): Promis
     const reply = (body: object) =>
       response.setHeader('content-type', 'application/json').end(JSON.stringify(body));
     if (request.url === '/health') return reply({});
-    if (request.url === '/v1/models') return reply({ data: [{ id: model, max_model_len: 131_072 }] });
+    if (request.url === '/v1/models') return reply({ data: [{ id: name, max_model_len: 131_072 }] });
+    if (request.url === '/metrics' && name === model) {
+      const running = `vllm:num_requests_running ${tokensLeft.size + wholeCount}`;
+      return response.end(`${running}\nvllm:generation_tokens_total ${writtenCount}\n`);
+    }
     if (request.url !== '/v1/chat/completions') return response.writeHead(404).end('{}');
 
     const { stream } = (await json(request)) as { stream?: boolean };
@@ -50,7 +60,11 @@ export async function startMockServer(endings: Endings, tokenMs: number): Promis
 
     const message = { role: 'assistant', content: `${++replyCount} ${'tok '.repeat(tokenCount)}` };
     const choices = [{ index: 0, message, finish_reason: 'stop' }];
-    return setTimeout(reply, tokenMs, { ...head, object: 'chat.completion', choices, usage });
+    wholeCount += 1;
+    await sleep(tokenMs);
+    wholeCount -= 1;
+    writtenCount += tokenCount;
+    return reply({ ...head, object: 'chat.completion', choices, usage });
   }
 
   const timer = setInterval(step, tokenMs);

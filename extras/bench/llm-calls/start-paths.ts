@@ -11,12 +11,14 @@ import { readPackageInfo } from '../../../node/package-info.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import { type Endings, startParty } from '../parties.ts';
 import { type CallKind, type CallOrder, makeCalls, postPrompt } from './make-calls.ts';
-import { model } from './mock-server.ts';
+import { model, plainModel } from './mock-server.ts';
 
 export interface CallPath {
   /** The processes whose CPU time counts. */
   readonly pids: readonly number[];
   readonly kinds: readonly CallKind[];
+  /** Its code gets faster for thousands of calls. */
+  readonly hasJit: boolean;
   run(order: CallOrder): Promise<void>;
 }
 
@@ -25,6 +27,8 @@ export interface PathInit {
   readonly folder: string;
   /** The origin of the mock server. */
   readonly server: string;
+  /** The origin of the one without gauges. */
+  readonly plainServer: string;
 }
 
 const party = fileURLToPath(new URL(`llm-party${extname(import.meta.url)}`, import.meta.url));
@@ -34,7 +38,7 @@ const party = fileURLToPath(new URL(`llm-party${extname(import.meta.url)}`, impo
  * @param release the folder of another release
  */
 export async function startMeshPaths(
-  { endings, folder, server }: PathInit,
+  { endings, folder, server, plainServer }: PathInit,
   release?: string,
 ): Promise<Record<string, CallPath>> {
   const { root } = readPackageInfo();
@@ -51,16 +55,23 @@ export async function startMeshPaths(
   const far = await startNode('far', { bootstrap: near.addresses, flags: ['--never-keeper'] });
   const pids = [near.pid, far.pid];
 
-  const share = ['models', 'share', `${server}/v1`, '--concurrency', '1000'];
-  const paths: Record<string, CallPath> = {
-    nodes: await startEndpoint(endings, {
-      words: [process.execPath, ...commandFlags(), command, ...share],
+  function share(origin: string, name: string): Promise<CallPath> {
+    const words = ['models', 'share', `${origin}/v1`, '--name', name, '--concurrency', '1000'];
+    return startEndpoint(endings, {
+      words: [process.execPath, ...commandFlags(), command, ...words],
       env: { ...env, AMPMESH_NODE: far.agentUrl, AMPMESH_TOKEN: far.token },
       origin: near.httpUrl,
       apiKey: near.agentToken,
+      model: name,
       pids,
-    }),
-  };
+    });
+  }
+  const paths: Record<string, CallPath> = { nodes: await share(server, model) };
+  const kinds: CallKind[] = ['llm', 'whole', 'streamed'];
+  if (release === undefined) {
+    await share(plainServer, plainModel);
+    kinds.push('collected');
+  }
 
   const { program: python } = findPython(process.cwd(), process.env);
   const partyEnv = { ...env, PYTHONPATH: join(release ?? root, 'python') };
@@ -75,7 +86,8 @@ export async function startMeshPaths(
     const { pid } = await startParty(endings, { program: program!, env: partyEnv }, ...words, init);
     paths[skill] = {
       pids: [pid, ...pids],
-      kinds: ['llm', 'whole', 'streamed'],
+      kinds,
+      hasJit: skill === 'typescript',
       run: (order) => runBatch(near, skill, order),
     };
   }
@@ -119,6 +131,7 @@ interface EndpointInit {
   readonly env: NodeJS.ProcessEnv;
   readonly origin: string;
   readonly apiKey: string;
+  readonly model?: string;
   /** @default the started process */
   readonly pids?: readonly number[];
 }
@@ -133,7 +146,7 @@ async function startEndpoint(endings: Endings, init: EndpointInit): Promise<Call
   endings.push(() => child.kill('SIGKILL'));
 
   const endpoint = { baseURL: `${origin}/v1`, apiKey, fetch };
-  const run = (order: CallOrder) => makeCalls(order, () => postPrompt(endpoint, order.kind));
+  const run = (order: CallOrder) => makeCalls(order, () => postPrompt(endpoint, order.kind, init.model));
 
   for (const dueAt = Date.now() + startTimeoutMs; ;) {
     const [tried] = await Promise.allSettled([run({ kind: 'whole', count: 1, concurrency: 1 })]);
@@ -145,7 +158,12 @@ async function startEndpoint(endings: Endings, init: EndpointInit): Promise<Call
       throw new AmpError('AMP-1503', `"${words.join(' ')}" does not serve: ${reason}.`);
     }
   }
-  return { pids: init.pids ?? [child.pid!], kinds: ['whole', 'streamed'], run };
+  return {
+    pids: init.pids ?? [child.pid!],
+    kinds: ['whole', 'streamed'],
+    hasJit: words[0] === process.execPath,
+    run,
+  };
 }
 
 async function runBatch({ httpUrl, token }: NodeProcess, skill: string, order: CallOrder): Promise<void> {

@@ -122,6 +122,7 @@ function readMedia(part: Json): Media[] {
 
 /** OpenAI's stored audio, Gemini's thought signatures and OpenRouter's encrypted reasoning. */
 function readAccountState(message: Json): string[] {
+  if (!(message.audio || message.tool_calls || message.reasoning_details)) return [];
   return [
     message.audio?.id,
     ...listOf(message.tool_calls).map((call) => call.extra_content?.google?.thought_signature),
@@ -204,6 +205,7 @@ function readChoice(completion: Completion, choice: Json, { addText, addPiece }:
 
 /** Servers have many names for reasoning, audio and images, so every field with a value counts. */
 function hasContent(message: Json): boolean {
+  if (isText(message.content)) return true;
   return Object.entries(message).some(
     ([name, value]) => name !== 'role' && (isText(value) || Object.values(value ?? {}).some(Boolean)),
   );

@@ -10,6 +10,8 @@ export const answerBytesMax = 128 * 2 ** 20;
 export const isEventStream = (headers: { readonly 'content-type'?: string | undefined }) =>
   headers['content-type']?.startsWith('text/event-stream') === true;
 
+const blankLine = /\n\r?\n/;
+
 export type ReplyReader = ReturnType<typeof createReplyReader>;
 
 /** One server-sent event or comment. */
@@ -24,6 +26,8 @@ export function createReplyReader(api: ModelApi, onText?: (delta: string) => voi
   const add = api.openReply(completion, addText);
   const parser = createParser({ onEvent: ({ data }) => readData(data.trim()) });
   let open = { text: '', data: {} };
+  /** The end of the open event, where a blank line may have begun. */
+  let tail = '';
   let keptChars = 0;
 
   function addText(delta: string): void {
@@ -53,11 +57,18 @@ export function createReplyReader(api: ModelApi, onText?: (delta: string) => voi
     const events: ReadEvent[] = [];
 
     // The parser states no positions, and a relay needs the text of each event.
-    for (const line of piece.split(/(?<=\n)/)) {
-      open.text += line;
+    for (let rest = piece; rest !== '';) {
+      const searched = tail + rest;
+      const blankAt = searched.search(blankLine);
+      const length = blankAt < 0 ? rest.length : searched.indexOf('\n', blankAt + 1) + 1 - tail.length;
+      const text = rest.slice(0, length);
+      rest = rest.slice(length);
+      tail = blankAt < 0 ? searched.slice(-2) : '';
+
+      open.text += text;
       if (open.text.length > answerBytesMax) throw new Error('an event is too large');
-      parser.feed(line);
-      if (line.length > 2 || !/\n\r?\n$/.test(open.text.slice(-3))) continue;
+      parser.feed(text);
+      if (blankAt < 0) break;
 
       events.push(open);
       open = { text: '', data: {} };

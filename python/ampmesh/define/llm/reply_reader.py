@@ -124,8 +124,10 @@ class _ChatReader(ReplyReader):
         self._key_by_index: dict[str, int] = {}
 
     def _read_fields(self, event: Message) -> None:
-        self._note_head(event)
-        self.usage = read_openai_usage(event) or self.usage
+        # Of a stream's events, few have the usage, and only the first has a new model.
+        if event.get("usage") or not self.model:
+            self._note_head(event)
+            self.usage = read_openai_usage(event) or self.usage
 
         choice = next((candidate for candidate in list_objects(event.get("choices")) if not candidate.get("index")), {})
         message = read(choice, "message", dict) or read(choice, "delta", dict)
