@@ -28,7 +28,7 @@ const plans = {
     streamed: { count: 64, warmingCount: 1, roundCount: 1 },
   },
   withoutJit: {
-    whole: { count: 256, warmingCount: 1, roundCount: 3 },
+    whole: { count: 192, warmingCount: 1, roundCount: 3 },
     streamed: { count: 64, warmingCount: 0, roundCount: 1 },
   },
   tiny: { count: 16, warmingCount: 0, roundCount: 1 },
