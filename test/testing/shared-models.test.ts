@@ -149,6 +149,31 @@ test('a cancelled call frees its slot at once, and the server bills what it has 
     expect(server.log).toMatchObject([{ end: 'cancelled', outputTokens: expect.closeTo(28, -1) }]);
   }));
 
+test.each([undefined, 8])(
+  'with the concurrency %s, a cancelled call that the gauges have followed costs about what was written',
+  (concurrency) =>
+    testMesh(async (mesh) => {
+      const streams: boolean[] = [];
+      const server = await mesh.shareModel({
+        node: 1,
+        concurrency,
+        tokensPerSecond: 20,
+        reply({ body }) {
+          streams.push(body.stream === true);
+          return streams.length === 1 ? 100 : 1_000;
+        },
+      });
+      await mesh.user.llm('Hello');
+      await mesh.sleep(60_000);
+      await expect(mesh.user.llm('Hello', { signal: AbortSignal.timeout(10_000) })).rejects.toThrow();
+      await mesh.sleep(2_000);
+
+      expect(streams).toEqual([true, false]);
+      expect(server.log.map(({ end }) => end)).toEqual(['done', 'cancelled']);
+      expect(Math.abs((await readLedger(mesh)).outputTokens - server.bill().outputTokens)).toBeLessThan(20);
+    }),
+);
+
 test('the filler fits choices and schemas', () =>
   testMesh(async (mesh) => {
     await mesh.shareModel();
