@@ -2,13 +2,21 @@
  * Follows the work of a vLLM or SGLang server by its gauges. Each step of such an engine gives every running call a token.
  * So its count of tokens shows what a stream would show: about how much a call has written, and that the server is alive.
  */
-import type { EngineLoad } from './engine-slots.ts';
 import { describeSilence, silenceMs } from './upstream.ts';
 
 /** One step of a slower server could look like silence. */
 const tokensPerSecondMin = 5;
 /** Gauges are read only while the node has calls at the server, so an older reading is from before a pause. */
 const readingAgeMsMax = 5_000;
+
+export interface EngineWork {
+  readonly running: number;
+  readonly waiting: number;
+  /** The share of the KV cache that running calls hold. */
+  readonly usage: number;
+  /** The output tokens since the server's start, if it counts them at each step. */
+  readonly written?: number | undefined;
+}
 
 /** A call whose reply is not streamed. */
 export interface WatchedCall {
@@ -19,7 +27,7 @@ export interface WatchedCall {
 }
 
 export class EngineProgress {
-  #last: { readonly load: EngineLoad; readonly atMs: number } | undefined;
+  #last: { readonly load: EngineWork; readonly atMs: number } | undefined;
   /** The tokens that one endless call would have had at the last reading. */
   #tokens = 0;
   /** For each call. */
@@ -33,7 +41,7 @@ export class EngineProgress {
   }
 
   /** @param load `undefined` if the reading has failed */
-  note(load: EngineLoad | undefined): void {
+  note(load: EngineWork | undefined): void {
     this.#isReadable = load?.written !== undefined;
     if (load?.written === undefined) return;
 
@@ -79,4 +87,4 @@ export class EngineProgress {
 }
 
 /** The gauges do not say which calls wait, so all share the tokens. */
-const countCalls = ({ running, waiting }: EngineLoad) => running + waiting;
+const countCalls = ({ running, waiting }: EngineWork) => running + waiting;

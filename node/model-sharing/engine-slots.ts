@@ -5,7 +5,7 @@
  */
 import type { ModelServer } from '../../protocol/models/shared-models.ts';
 import type { ModelService } from '../llm-scheduler/index.ts';
-import { EngineProgress } from './engine-progress.ts';
+import { EngineProgress, type EngineWork } from './engine-progress.ts';
 
 /**
  * The prompt tokens that a server has looked up in its prefix cache since its start, and how many of them it has
@@ -16,14 +16,8 @@ export interface CacheCounts {
   readonly hits: number;
 }
 
-export interface EngineLoad {
-  readonly running: number;
-  readonly waiting: number;
-  /** The share of the KV cache that running calls hold. */
-  readonly usage: number;
+export interface EngineLoad extends EngineWork {
   readonly cache?: CacheCounts | undefined;
-  /** The output tokens since the server's start, if it counts them at each step. */
-  readonly written?: number | undefined;
 }
 
 const slotLimits = { min: 4, first: 24, max: 1_000 };
