@@ -21,7 +21,7 @@ function open(init: Partial<BatchWindowInit> = {}) {
     lastSize: undefined,
     async readLoad() {
       const load = pool(window.size);
-      return load && { running: 0, waiting: 0, free: 0, limited: 0, isLocal: true, ...load };
+      return load && { running: 0, waiting: 0, free: 0, down: 0, limited: 0, isLocal: true, ...load };
     },
     ...init,
   });
@@ -49,6 +49,17 @@ test.each([50, 800, 12_500])(
     expect(await run(240, withSlots(slots))).toEqual({ size: near(slots), limit: 'servers' });
   },
 );
+
+test('the servers are its limit only once it has filled them, and while none is down', async () => {
+  const { run } = open();
+  const withDownServer: Pool = (openCount) => ({ ...withSlots(400)(openCount), down: 1 });
+
+  expect(await run(4, withSlots(800))).toMatchObject({ limit: 'growth' });
+  expect(await run(180, withSlots(800))).toMatchObject({ limit: 'servers' });
+  expect(await run(2, withDownServer)).toMatchObject({ limit: 'outage' });
+  expect(await run(240, withDownServer)).toEqual({ size: near(400), limit: 'outage' });
+  expect(await run(2, withSlots(800))).toMatchObject({ limit: 'growth' });
+});
 
 test('it stays between 16 and 50,000', async () => {
   expect(await open().run(60, withSlots(2))).toMatchObject({ size: 16 });

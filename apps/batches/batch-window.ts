@@ -23,7 +23,10 @@ const ticksOfLook = 2;
 const gains = { linear: 0.05, square: 0.06 };
 /** With a smaller share of the running inputs at an LLM, they wait for something else. */
 const thinkingShareMin = 0.25;
+/** With more free slots than this share of the batch's calls, it has not filled its servers yet. */
+const settledRoomMax = 0.1;
 const factors = { most: 2, recovering: 1.03, shrinking: 0.9 };
+const limitsOfModels: readonly BatchLimit[] = ['servers', 'outage', 'growth', 'rate'];
 
 export class BatchWindow {
   limit: BatchLimit = 'option';
@@ -47,7 +50,7 @@ export class BatchWindow {
 
   /** Whether so many running inputs wait for each other at the servers. */
   isCrowded(runningCount: number): boolean {
-    return runningCount > sizeMin && (this.limit === 'servers' || this.limit === 'rate');
+    return runningCount > sizeMin && limitsOfModels.includes(this.limit);
   }
 
   /** Shrinks the window, at most once per tick. Call this when a worker or a model had no room for an input. */
@@ -73,21 +76,24 @@ export class BatchWindow {
 
   #adapt(load: RunLoad | undefined, runningCount: number): void {
     const { concurrency, grows } = this.#init;
-    const { running = 0, waiting = 0, free = 0, limited = this.#limitedCount } = load ?? {};
+    const { running = 0, waiting = 0, free = 0, down = 0, limited = this.#limitedCount } = load ?? {};
     const isLimited = limited > this.#limitedCount;
     const mayGrow = grows && load?.isLocal === true;
     const isThinking = running + waiting >= thinkingShareMin * runningCount;
     const isOverloaded = this.#tickCount - this.#shrunkAt <= 2 * ticksOfLook;
+    const room = (free - waiting) / Math.max(1, running + waiting);
+    const isFilling = room > settledRoomMax && this.#size < batchLimits.concurrencyMax;
+    const fullLimit = down > 0 ? 'outage' : 'servers';
     this.#limitedCount = limited;
     this.isQueueing = waiting > free;
 
     if (isLimited) this.limit = 'rate';
-    else if (this.isQueueing) this.limit = 'servers';
+    else if (this.isQueueing) this.limit = fullLimit;
     else if (isOverloaded || (mayGrow && !isThinking)) this.limit = 'workers';
-    else this.limit = mayGrow ? 'servers' : 'option';
+    else if (!mayGrow) this.limit = 'option';
+    else this.limit = isFilling ? 'growth' : fullLimit;
 
     if (isOverloaded || (grows && load === undefined)) return;
-    const room = (free - waiting) / Math.max(1, running + waiting);
     const factor = 1 + room * (gains.linear + gains.square * Math.abs(room));
 
     if (!mayGrow) {

@@ -158,7 +158,8 @@ export interface ErrorGroup {
 }
 
 /** The limit that keeps a running batch from being faster. `option`: its own `concurrency`, or the default of 16. */
-export type BatchLimit = 'servers' | 'workers' | 'rate' | 'budget' | 'option' | 'inputs';
+export type BatchLimit =
+  'servers' | 'outage' | 'growth' | 'workers' | 'rate' | 'budget' | 'option' | 'inputs';
 
 /** The running inputs that a progress names. */
 export const slowestMax = 20;

@@ -152,6 +152,8 @@ const listAmounts = (counts: BatchProgress['counts'] | undefined) =>
 
 export const batchLimitTexts: Readonly<Record<BatchLimit, string>> = {
   servers: 'the slots of the model’s servers. Add servers to make it faster',
+  outage: 'the slots of the model’s servers, and some servers are down. `ampmesh models` names them',
+  growth: 'nothing yet: it is still opening inputs to fill the free slots',
   workers: 'its workers. Add replicas, or raise the skill’s `concurrency`',
   rate: 'the rate limit of a provider',
   budget: 'its budget',

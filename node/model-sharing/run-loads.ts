@@ -2,16 +2,17 @@
 import * as z from 'zod';
 import { BoundedCache } from '../../protocol/collections/bounded-cache.ts';
 import { type RunLoad, runLoadSchema } from '../../protocol/models/run-load.ts';
+import type { CatalogEntry } from './catalog.ts';
 
 /** The run's id follows. */
 export const loadPath = '/load?';
 
-export const nodeLoadSchema = runLoadSchema.omit({ free: true, isLocal: true }).extend({
+export const nodeLoadSchema = runLoadSchema.omit({ free: true, down: true, isLocal: true }).extend({
   isHosted: z.boolean(),
   /** The models that the run has called at this node. */
   called: z.array(z.string()),
-  /** The free slots of each server of this node, with its models. */
-  servers: z.array(z.object({ free: z.number(), models: z.array(z.string()) })),
+  /** The free slots of each server of this node, with its agent and its models. */
+  servers: z.array(z.object({ agent: z.string(), free: z.number(), models: z.array(z.string()) })),
 });
 type NodeLoad = z.infer<typeof nodeLoadSchema>;
 
@@ -56,19 +57,22 @@ export class RunLoads {
   }
 }
 
-export function sumLoads(loads: readonly NodeLoad[]): RunLoad {
+export function sumLoads(loads: readonly NodeLoad[], catalog: readonly CatalogEntry[]): RunLoad {
   const sum = (field: 'running' | 'waiting' | 'limited') =>
     loads.reduce((total, load) => total + load[field], 0);
   const called = new Set(loads.flatMap((load) => load.called));
   const pool = loads
     .flatMap(({ servers }) => servers)
     .filter(({ models }) => models.some((name) => called.has(name)));
+  const downEntries = catalog.filter(({ isDown, model }) => isDown && called.has(model.name));
+  const down = new Set<string>(downEntries.map(({ credential }) => credential.agent));
 
   return {
     running: sum('running'),
     waiting: sum('waiting'),
     limited: sum('limited'),
-    free: pool.reduce((total, { free }) => total + free, 0),
+    free: pool.reduce((total, { agent, free }) => total + (down.has(agent) ? 0 : free), 0),
+    down: down.size,
     isLocal: pool.length > 0 && !loads.some(({ isHosted }) => isHosted),
   };
 }

@@ -9,8 +9,10 @@ export const runLoadSchema = z.object({
   waiting: count,
   /** The run's calls that a provider's rate has held up so far. */
   limited: count,
-  /** The free slots of all servers of the models that it has called. */
+  /** The free slots of all working servers of the models that it has called. */
   free: count,
+  /** The servers of those models that do not answer. */
+  down: count,
   /** The run has called shared models, and none of a provider. */
   isLocal: z.boolean(),
 });

@@ -23,6 +23,8 @@ const agents = ['agents', 'See the agents'] as const;
 
 const limitRemedies: Readonly<Record<BatchLimit, Remedy>> = {
   servers: { concurrency: 'fewer', page: models },
+  outage: { page: models },
+  growth: {},
   rate: { page: models },
   workers: { page: agents },
   budget: { retry: 'Raise the budget' },
