@@ -9,6 +9,8 @@ import type { SkillFlags } from '../runs/call-skill.ts';
 import { exitCodes } from '../terminal/exit.ts';
 import { block, json, note, print } from '../terminal/screen.ts';
 
+type CallFlags = SkillFlags & Partial<BatchFlags>;
+
 const examples = `Examples:
   ampmesh call classify '{"text": "The printer is down"}'
   ampmesh call chat Hello --key ada
@@ -105,8 +107,11 @@ export function addCallCommand(parent: Command): void {
     .option('--encoding <name>', 'encoding of a file that is not Unicode, such as windows-1252')
     .summary('call a skill or a shared tool, once or for each input of a file')
     .addHelpText('before', examples)
-    .action(async (id: string, text: string | undefined, flags: SkillFlags & Partial<BatchFlags>) => {
+    .allowExcessArguments()
+    .action(async (id: string, text: string | undefined, flags: CallFlags, { args }: Command) => {
       const { each } = flags;
+      checkInputWords(args.slice(1), each);
+
       const stray = (each === undefined ? batchOnly : singleOnly).find((name) => flags[name] !== undefined);
       const flag = stray?.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`);
       if (flag !== undefined) {
@@ -119,15 +124,21 @@ export function addCallCommand(parent: Command): void {
         throw new AmpError('AMP-1502', '--agent cannot be combined with --each or --key.');
       }
       if (each === undefined) return callOnce(id, text, flags);
-
-      if (text !== undefined) {
-        throw new AmpError(
-          'AMP-1502',
-          'With --each, the inputs come from the file, so give no other. Put a pattern in quotes.',
-        );
-      }
       return (await import('../runs/call-each.ts')).callEach(id, { ...flags, each });
     });
+}
+
+/** A shell splits an unquoted input at its spaces, and replaces an unquoted pattern with the names of its files. */
+function checkInputWords(words: readonly string[], each: string | undefined): void {
+  if (each !== undefined && words.length > 0) {
+    const what = `With --each, the inputs come from one path, but "${words[0]}" stands beside "${each}".`;
+    const todo = "Put a pattern in quotes, as in --each 'seeds/*.parquet', or give the folder.";
+    throw new AmpError('AMP-1502', what, {}, undefined, todo);
+  }
+  if (words.length > 1) {
+    const what = `A call takes one input, but got ${words.length} words.`;
+    throw new AmpError('AMP-1502', what, {}, undefined, 'Put the input in quotes.');
+  }
 }
 
 async function callOnce(id: string, text: string | undefined, flags: SkillFlags): Promise<void> {
