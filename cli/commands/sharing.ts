@@ -19,6 +19,7 @@ import {
   readToolShare,
   type ShareFlags,
 } from '../flags/share-flags.ts';
+import { nameServer } from '../inspect/name-server.ts';
 import { checkPools, describeMixedPools, describeModelSize } from '../service/check-pool.ts';
 import { suggestProvider } from '../service/hosted-providers.ts';
 import { exitCodes } from '../terminal/exit.ts';
@@ -102,8 +103,12 @@ function addForegroundFlags(command: Command): Command {
 async function listModels(flags: NodeChoice): Promise<void> {
   const node = findNodes(flags, 'agent')[0]!;
   const sharedModels = await readView<readonly SharedModel[]>(node, '/shared-models?load&down');
+  const places = new Map(sharedModels.map((model) => [model, nameServer(model, sharedModels)]));
   const models = sharedModels.toSorted(
-    (a, b) => a.name.localeCompare(b.name) || a.machine.localeCompare(b.machine),
+    (a, b) =>
+      a.name.localeCompare(b.name) ||
+      a.machine.localeCompare(b.machine) ||
+      places.get(a)!.localeCompare(places.get(b)!, 'en', { numeric: true }),
   );
   if (flags.json === true) return print(json(models.map(({ credential: _, ...model }) => model)));
   if (models.length === 0) {
@@ -111,27 +116,25 @@ async function listModels(flags: NodeChoice): Promise<void> {
       `No model is shared. ${suggestProvider(node.token) ?? 'On a machine with an LLM, run: ampmesh add ollama'}`,
     );
   }
-  const rows = models.map(
-    ({ name, machine, kind, tools, images, window, slots, running, waiting, ...model }) => [
-      name,
-      machine,
-      describeModelSize(model.size),
-      [kind, tools && 'tools', images && 'images'].filter(Boolean).join(', ') || 'not stated',
-      String(window ?? ''),
-      model.isDown ? 'server down' : describeLoad(running, slots, waiting),
-      [
-        model.isHosted && 'hosted',
-        model.price && `price ${model.price.in}/${model.price.out}`,
-        model.price?.cacheRead !== undefined && `cached input ${model.price.cacheRead}`,
-        ...(model.budgets ?? []).map(
-          (budget) => `${describeLeft(budget)} ${budget.isPersonal ? 'for you' : 'for all'}`,
-        ),
-        !model.mayCall && 'not shared with you',
-      ]
-        .filter(Boolean)
-        .join(', '),
-    ],
-  );
+  const rows = models.map(({ name, kind, tools, images, window, slots, running, waiting, ...model }, at) => [
+    name,
+    places.get(models[at]!)!,
+    describeModelSize(model.size),
+    [kind, tools && 'tools', images && 'images'].filter(Boolean).join(', ') || 'not stated',
+    String(window ?? ''),
+    model.isDown ? 'server down' : describeLoad(running, slots, waiting),
+    [
+      model.isHosted && 'hosted',
+      model.price && `price ${model.price.in}/${model.price.out}`,
+      model.price?.cacheRead !== undefined && `cached input ${model.price.cacheRead}`,
+      ...(model.budgets ?? []).map(
+        (budget) => `${describeLeft(budget)} ${budget.isPersonal ? 'for you' : 'for all'}`,
+      ),
+      !model.mayCall && 'not shared with you',
+    ]
+      .filter(Boolean)
+      .join(', '),
+  ]);
   print(table(['model', 'machine', 'size', 'abilities', 'window', 'busy slots', 'notes'], rows));
   note(...describeMixedPools(models));
   const [best] = rankChatModels(sharedModels.filter(({ mayCall, isDown }) => mayCall && !isDown));

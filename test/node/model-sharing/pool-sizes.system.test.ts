@@ -47,5 +47,6 @@ test('a server says that it joins a pool, and a model of another size needs anot
   expect(await machine.try('add', large, '--force')).toMatchObject(warning);
   await machine.untilOutput(/smollm2 .*362M/, 'models');
   expect(await machine.try('models')).toMatchObject(warning);
+  expect(await machine.run('models')).toContain(`models-${new URL(large).port} on `);
   expect(await machine.try('add', large, '--concurrency', '2')).toMatchObject(warning);
 });
