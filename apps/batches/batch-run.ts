@@ -36,7 +36,7 @@ const outageMs = 120_000;
 /** So many inputs may wait for the CPU of a node or a worker, which nothing reports. A skill that always hangs must still fail. */
 const crowd = { size: 1_000, triesMax: 3 };
 const tickMs = 1_000;
-/** An input that takes less, and calls no LLM, is cheaper to repeat than to record. */
+/** An input that takes its worker less, and calls no LLM, is cheaper to repeat than to record. */
 const cheapMs = 1_000;
 
 export class BatchRun implements ServiceWatch {
@@ -256,13 +256,12 @@ export class BatchRun implements ServiceWatch {
     const { budget, tally } = this.#init;
     this.#running.set(current.name, current);
     const end = await calling.finally(() => this.#running.delete(current.name));
-    const { outcome, used } = end;
+    const { outcome, used, workedMs } = end;
     this.endedCount += 1;
 
     if (outcome.status === 'fulfilled') {
       budget.noteInput(used);
-      this.#isCheap =
-        !budget.isLimited && tally.bill === undefined && Date.now() - current.startedAt < cheapMs;
+      this.#isCheap = !budget.isLimited && tally.bill === undefined && workedMs < cheapMs;
       this.#noteSuccess(current.mayRepeat);
       return current.finish({ state: 'done', error: undefined }, outcome.value);
     }

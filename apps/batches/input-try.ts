@@ -37,6 +37,8 @@ export interface TryEnd {
   /** The output is JSON text. */
   readonly outcome: PromiseSettledResult<string>;
   readonly used: Spent;
+  /** The time in the worker, if that states it. Otherwise it includes the waits for the nodes and the keepers. */
+  readonly workedMs: number;
   /** The batch's budget has refused one of its LLM calls. */
   readonly wasRefused: boolean;
 }
@@ -55,6 +57,7 @@ export class InputTry implements CallKeeping {
   #leaseSerial = 0;
   #wasRefused = false;
   #hasReported = false;
+  #tookMs: number | undefined;
   #isEnded = false;
   #tab: Tab | undefined;
 
@@ -169,8 +172,9 @@ export class InputTry implements CallKeeping {
     void Promise.allSettled([this.#storeOpen()]);
   }
 
-  onReport(report: TabReport): void {
+  onReport(report: TabReport, tookMs?: number): void {
     this.#note(report);
+    this.#tookMs = tookMs;
     this.#hasReported = true;
   }
 
@@ -217,7 +221,8 @@ export class InputTry implements CallKeeping {
     if (Object.values(unbilled).some((amount) => amount > costRounding)) {
       this.#record = { ...this.#record, forfeited: addSpending(this.#record.forfeited ?? {}, unbilled) };
     }
-    return { outcome, used, wasRefused: this.#wasRefused };
+    const workedMs = this.#tookMs ?? Date.now() - this.startedAt;
+    return { outcome, used, workedMs, wasRefused: this.#wasRefused };
   }
 
   #note(report: TabReport): void {

@@ -44,6 +44,6 @@ export interface CallKeeper {
 export interface CallKeeping {
   /** Awaited before the call leaves for each worker. There is no `keeper` if that worker keeps no calls. */
   prepare(keeper?: CallKeeper): Promise<KeptTerms>;
-  /** Gets what a kept call has used, before its output. */
-  onReport(report: TabReport): void;
+  /** Gets what a kept call has used, and its time in the worker, before its output. */
+  onReport(report: TabReport, tookMs?: number): void;
 }

@@ -16,6 +16,8 @@ import { fieldsOf } from '../../protocol/fields-of.ts';
 /** The end of one attempt at one worker. With `error`, the payload is the error's data. */
 export interface Outcome extends CallPayload {
   readonly error?: CallError | undefined;
+  /** The time that the call has spent in its worker. */
+  readonly tookMs?: number | undefined;
 }
 
 /** `machine` is set if the worker's machine is silent. */

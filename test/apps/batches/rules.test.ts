@@ -4,6 +4,7 @@ import { expect, test } from 'vitest';
 import { findPauseMs } from '../../../apps/batches/carry-batch.ts';
 import { createAgentKey, openRuns } from '../../../client.ts';
 import { markCause } from '../../../protocol/calls/index.ts';
+import { keeperBuckets } from '../../../protocol/raft/index.ts';
 import { pass } from '../../harness/flow-mesh.ts';
 import { inBatchWorld, skillKinds } from './batch-world.ts';
 
@@ -118,6 +119,28 @@ test('an input waits once for a model that no machine shares', () =>
     await pass(90_000);
     expect((await world.follow(id)).counts).toMatchObject({ done: 4, failed: 1 });
   }));
+
+test.each([
+  { handlerMs: 500, recordedCount: 4 },
+  { handlerMs: 1_500, recordedCount: 20 },
+])(
+  'among distant nodes, $recordedCount of 20 inputs that take $handlerMs ms get a record before their call',
+  ({ handlerMs, recordedCount }) =>
+    inBatchWorld(
+      'safe',
+      async (world) => {
+        world.behave = () => pass(handlerMs);
+        await world.startWorker();
+        await pass(30_000);
+        await world.follow(await world.start(20, { concurrency: 4 }));
+
+        const entries = world.world.places[0]!.store!.scan(keeperBuckets.entries, '', '', 100_000);
+        const log = entries.map(({ value }) => String(value)).join();
+        expect(log.match(/"open":\{"name"/g)).toHaveLength(recordedCount);
+      },
+      { nodeCount: 3, roundTripMs: 600 },
+    ),
+);
 
 test('inputs that always fail do not keep a batch from its end', () =>
   inBatchWorld('safe', async (world) => {

@@ -14,6 +14,8 @@ export interface KillTrial {
   readonly count: number;
   readonly shardSize: number;
   readonly concurrency: number;
+  /** The share of the inputs that is done before the last kill. @default 0.55 */
+  readonly killsEndAt?: number;
 }
 
 /** Sizes are in MiB. */
@@ -26,6 +28,7 @@ export interface Sample {
 }
 
 const fileCount = 4;
+const sampleCount = 100;
 
 function readMemory(pid: number | undefined): number | undefined {
   const { stdout } = spawnSync('ps', ['-o', 'rss=', '-p', String(pid)], { encoding: 'utf8' });
@@ -44,7 +47,7 @@ async function hasAgent({ httpUrl, token }: NodeProcess, agent: string): Promise
 }
 
 export async function runThroughKills(
-  { skill, count, shardSize, concurrency }: KillTrial,
+  { skill, count, shardSize, concurrency, killsEndAt = 0.55 }: KillTrial,
   onSample?: (sample: Sample) => void,
 ) {
   const office = await openOffice(3, 'raft', { slotCount: concurrency });
@@ -82,7 +85,7 @@ export async function runThroughKills(
     const askedAt = performance.now();
     const { counts } = ((await runs.show(id)) as RunShown & { kind: 'batch' }).batch;
     const showMs = Math.round(performance.now() - askedAt);
-    if (counts.done >= (samples.length * count) / 20) {
+    if (onSample !== undefined && counts.done >= (samples.length * count) / sampleCount) {
       const processes = {
         feeder: feeder.child,
         worker: workers[1]!,
@@ -99,7 +102,7 @@ export async function runThroughKills(
         memory,
         disks,
       });
-      onSample?.(samples.at(-1)!);
+      onSample(samples.at(-1)!);
     }
     return counts.done;
   }
@@ -128,20 +131,20 @@ export async function runThroughKills(
     }
   }
 
-  await untilDone(0.1);
+  await untilDone(0.2 * killsEndAt);
   feeder.child.kill('SIGKILL');
   feeder = office.begin(words);
 
-  await untilDone(0.25);
+  await untilDone(0.45 * killsEndAt);
   const runner = await findRunner();
   await mesh.nodes[runner]!.kill();
   await mesh.restart(runner);
 
-  await untilDone(0.4);
+  await untilDone(0.7 * killsEndAt);
   expect(workers[0]!.kill('SIGKILL')).toBe(true);
   await startWorker('killed');
 
-  await untilDone(0.55);
+  await untilDone(killsEndAt);
   feeder.child.kill('SIGKILL');
   feeder = office.begin(words);
 
