@@ -1,4 +1,5 @@
 import { describe, expect, test, vi } from 'vitest';
+import { unknownCall } from '../../protocol/budget/grants.ts';
 import type { Spending } from '../../protocol/budget/spending.ts';
 import type { Lease } from '../../protocol/calls/index.ts';
 import { createSimRng } from '../../sim/shell/sim-rng.ts';
@@ -201,6 +202,26 @@ describe('leases of inputs', () => {
 
     expect(budget.close(holding, false)).toEqual({ calls: 1, tokens: 600, cost: 0 });
     expect((await ask(budget, budget.open(), tokens(600))).value).toMatchObject({ ceiling: tokens(400) });
+  });
+
+  test('hold the whole rest for a call of unknown size, but forfeit a hundredth of it', async () => {
+    const budget = await openBudget({ calls: 9, tokens: 1_100 });
+    const holding = budget.open();
+    const first = await ask(budget, holding, { calls: 1, tokens: unknownCall.tokens }, tokens(100));
+    expect(first.value).toMatchObject({ ceiling: { calls: 1, tokens: 1_100 } });
+
+    // A second call asks while the first one runs.
+    const uses = { calls: 1, tokens: 1_100 };
+    await budget.lease(holding, { serial: 2, uses, needs: { calls: 2, tokens: 1_400 }, report: {} });
+    expect(budget.close(holding, false)).toEqual({ calls: 2, tokens: 110, cost: 0 });
+  });
+
+  test('are forfeited in full again after the call of unknown size', async () => {
+    const budget = await openBudget(tokens(1_000));
+    const holding = budget.open();
+    await ask(budget, holding, tokens(unknownCall.tokens));
+    await ask(budget, holding, tokens(600), tokens(100));
+    expect(budget.close(holding, false).tokens).toBe(600);
   });
 
   test('of an earlier runner stay held, and what they have used counts once', async () => {

@@ -4,7 +4,7 @@
  * An input starts only if each running one can be as dear as the dearest. So a batch usually pauses between inputs.
  */
 import { sleep } from '../../client/internal.ts';
-import { smallestCall } from '../../protocol/budget/grants.ts';
+import { isUnknownCall, smallestCall, unknownCallShare } from '../../protocol/budget/grants.ts';
 import { type Position, type SendSliceRequest, SliceHolder } from '../../protocol/budget/slice-holder.ts';
 import {
   addSpending,
@@ -20,6 +20,8 @@ import { nothingSpent, type SizeKind, type Spent } from '../../protocol/models/t
 export interface Holding {
   ceiling: Spent;
   gone: Spent;
+  /** Set while the ceiling is the whole budget, only so that a call of unknown size runs alone: the total after that call. */
+  estimate?: Spent | undefined;
 }
 
 export interface BatchBudgetInit {
@@ -188,6 +190,10 @@ export class BatchBudget {
     holding: Holding,
     { uses, needs, report }: Omit<LeaseRequest, 'name'>,
   ): Promise<Lease | 'held'> {
+    // A running call of unknown size uses all tokens and cost of its lease.
+    const { tokens = 0, cost = 0 } = findExcess(holding.ceiling, uses);
+    if (tokens + cost > costRounding) holding.estimate = undefined;
+
     this.note(holding, report);
     this.#set(holding, uses);
     if (needs === undefined) {
@@ -213,9 +219,15 @@ export class BatchBudget {
     if (!this.#hasSucceeded) this.#dearestInput = maxSpending(this.#dearestInput, gone) as Spent;
   }
 
-  /** Returns the input's usage. If the input has not reported, its whole lease counts as used. */
+  /** What counts as used if the input never reports again. */
+  findForfeit({ ceiling, gone, estimate = ceiling }: Holding): Spent {
+    const sizes = mapKinds((kind) => Math.max(gone[kind], Math.min(ceiling[kind], estimate[kind])));
+    return { ...sizes, calls: ceiling.calls };
+  }
+
+  /** Returns the input's usage. If the input has not reported, its lease counts as used. */
   close(holding: Holding, hasReported: boolean): Spent {
-    const gone = hasReported ? holding.gone : holding.ceiling;
+    const gone = hasReported ? holding.gone : this.findForfeit(holding);
     this.#set(holding, gone, gone);
     this.#goneOfOpen = mapKinds((kind) => this.#goneOfOpen[kind] - gone[kind]);
     this.#openCount -= 1;
@@ -294,6 +306,12 @@ export class BatchBudget {
     const isHeld = this.#limited.some((kind) => this.#findHeldByOthers(holding, kind) > costRounding);
     if (isHeld && !this.#hasRoom(holding, needs, leasedShare.max)) return 'held';
     if (this.#holder.slice.state !== 'last' && !this.#hasRoom(holding, needs, 1)) return 'beyond-slice';
+
+    if (isUnknownCall(needs)) {
+      holding.estimate ??= mapKinds(
+        (kind) => holding.ceiling[kind] + unknownCallShare * this.#findRest(kind),
+      );
+    }
 
     const findMost = (kind: keyof Spent) => holding.gone[kind] + this.#findRest(kind);
     const ceiling = mapKinds((kind) => Math.min(needs[kind] ?? 0, findMost(kind)));

@@ -240,7 +240,8 @@ export class InputTry implements CallKeeping {
   }
 
   #storeOpen(): Promise<unknown> {
-    const ceiling = this.#parts.budget.isLimited ? this.#holding.ceiling : undefined;
+    const { budget } = this.#parts;
+    const ceiling = budget.isLimited ? budget.findForfeit(this.#holding) : undefined;
     this.#isCheap = false;
     return this.#store({ state: this.mayRepeat ? 'waiting' : 'running', open: { ...this.#open, ceiling } });
   }

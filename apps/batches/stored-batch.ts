@@ -116,6 +116,7 @@ export interface OpenTry {
   readonly startedAt: number;
   /** Absent if its worker keeps no calls. */
   readonly keeper?: CallKeeper | undefined;
+  /** What counts as used if the try never reports again. */
   readonly ceiling?: Spending | undefined;
   /** The part of the record's bill that this try has reported. */
   readonly bill?: Bill | undefined;

@@ -2,7 +2,7 @@
  * The account of one input of a batch. It admits LLM calls within a lease of the batch's budget, and asks the runner only
  * for a larger lease. A worker that keeps the call has the tab, and otherwise the runner has. `python/ampmesh/thinking/tab.py` does the same.
  */
-import { type CallDemand, smallestCall } from '../../protocol/budget/grants.ts';
+import { type CallDemand, smallestCall, unknownCall } from '../../protocol/budget/grants.ts';
 import {
   addSpending,
   costRounding,
@@ -28,9 +28,6 @@ export interface TabInit {
   /** Requests a lease. The promise never rejects. */
   requestLease(request: Omit<LeaseRequest, 'name'>): Promise<LeaseAnswer>;
 }
-
-/** Until one call has shown its size, such a call needs the whole budget, and so runs alone. */
-const unknownCall = { tokens: 1e15, cost: 1e15, promptTokens: 0 };
 
 export class Tab implements AccountPool {
   readonly account: Account;
@@ -112,7 +109,9 @@ export class Tab implements AccountPool {
         cost: cost / calls,
       });
     }
-    if (this.#lease?.isTight && (step === 'end' || step === 'failed')) this.giveBack();
+
+    const isCallOver = calls > 0 || step === 'end' || step === 'failed';
+    if (this.#lease?.isTight && isCallOver) this.giveBack();
   }
 
   /** Returns the part of the lease that no running LLM call holds. */

@@ -26,6 +26,10 @@ export interface Room {
 export const smallestCall = { calls: 1, tokens: 1, cost: 1e-6 } as const;
 /** A call that states no size, because it was cancelled or lost, is taken to have written at this rate. */
 export const unseenTokensPerSecond = 100;
+/** Until one call of a batch has shown its size, a call that nobody can cap needs the whole budget, and so runs alone. */
+export const unknownCall = { tokens: 1e15, cost: 1e15, promptTokens: 0 } as const;
+/** If such a call is lost, it counts with this share of the remaining budget. A night's batch has at least a hundred calls. */
+export const unknownCallShare = 0.01;
 
 const kinds = ['tokens', 'cost'] as const;
 
@@ -46,9 +50,12 @@ export function narrowGrant(a: Grant, b: Grant): Grant {
 export const isCut = (wanted: Grant, granted: Grant) =>
   kinds.some((kind) => (granted[kind] ?? Infinity) < (wanted[kind] ?? 0));
 
+export const isUnknownCall = ({ tokens = 0 }: Grant) => tokens >= unknownCall.tokens;
+
 /** What a budget counts for a call that has run for `ms`, and states no size. */
 export function estimateUnseen(demand: CallDemand, granted: Grant, ms: number): Grant {
   const tokens = demand.promptTokens + Math.ceil((ms / 1_000) * unseenTokensPerSecond);
   const cost = demand.cost * Math.min(1, tokens / Math.max(1, demand.tokens));
-  return narrowGrant({ tokens, cost }, granted);
+  const costMax = isUnknownCall(demand) ? unknownCallShare * (granted.cost ?? Infinity) : Infinity;
+  return narrowGrant({ tokens, cost: Math.min(cost, costMax) }, granted);
 }

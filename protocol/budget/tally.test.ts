@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { decideGrant, estimateUnseen } from './grants.ts';
+import { decideGrant, estimateUnseen, unknownCall } from './grants.ts';
 import { holdIn, settleIn, type Tally } from './tally.ts';
 
 const wanted = { tokens: 1_000, cost: 2 };
@@ -20,6 +20,10 @@ test('a call without a size counts as its prompt and 100 tokens a second, within
   const demand = { ...wanted, promptTokens: 50 };
   expect(estimateUnseen(demand, wanted, 2_000)).toEqual({ tokens: 250, cost: 0.5 });
   expect(estimateUnseen(demand, { tokens: 300 }, 60_000)).toEqual({ tokens: 300, cost: 2 });
+});
+
+test('a call that holds a whole budget counts with a hundredth of its cost', () => {
+  expect(estimateUnseen(unknownCall, { tokens: 1e6, cost: 50 }, 2_000)).toEqual({ tokens: 200, cost: 0.5 });
 });
 
 test('a repeated hold or settlement changes nothing, and a crashed call’s hold stays', () => {

@@ -6,6 +6,7 @@ from unittest.mock import AsyncMock, Mock
 import pytest
 from fakes import with_fake_clock
 
+from ampmesh.protocol.grants import UNKNOWN_CALL, estimate_unseen
 from ampmesh.protocol.wire import Message
 from ampmesh.thinking.tab import Tab
 
@@ -49,3 +50,16 @@ async def test_a_tight_lease_is_given_back_when_its_call_is_over(is_tight: bool,
 
     assert tab.ceiling == {"tokens": kept_tokens}
     assert runner.await_count == (0 if kept_tokens else 1)
+
+
+@with_fake_clock
+async def test_a_tight_lease_does_not_cover_the_next_call_of_a_thought() -> None:
+    runner = AsyncMock(return_value="held")
+    tab = Tab(Mock(spawn=asyncio.ensure_future), {"ceiling": {"tokens": 4_000}, "isTight": True}, runner, {})
+
+    tab.note({"step": "ask"}, {"calls": 1, "tokens": 25, "cost": 0})
+    assert tab.judge(None) == "held"
+
+
+def test_a_call_that_holds_a_whole_budget_counts_with_a_hundredth_of_its_cost() -> None:
+    assert estimate_unseen(UNKNOWN_CALL, {"tokens": 1e6, "cost": 50}, 2) == {"tokens": 200, "cost": 0.5}

@@ -11,6 +11,10 @@ SIZE_KINDS = ("tokens", "cost")
 SMALLEST_CALL = {"calls": 1, "tokens": 1, "cost": 1e-6}
 # A call that states no size, because it was cancelled or lost, is taken to have written at this rate.
 UNSEEN_TOKENS_PER_SECOND = 100
+# Until one call of a batch has shown its size, a call that nobody can cap needs the whole budget, and so runs alone.
+UNKNOWN_CALL = {"tokens": 1e15, "cost": 1e15, "promptTokens": 0}
+# If such a call is lost, it counts with this share of the remaining budget.
+UNKNOWN_CALL_SHARE = 0.01
 # Costs are sums of floats.
 ROUNDING = 1e-9
 
@@ -38,6 +42,8 @@ def estimate_unseen(demand: Amounts, granted: Amounts, seconds: float) -> dict[s
     """What a budget counts for a call that has run for so long, and states no size."""
     tokens = demand["promptTokens"] + math.ceil(seconds * UNSEEN_TOKENS_PER_SECOND)
     cost = demand["cost"] * min(1, tokens / max(1, demand["tokens"]))
+    if demand["tokens"] >= UNKNOWN_CALL["tokens"]:
+        cost = min(cost, UNKNOWN_CALL_SHARE * granted.get("cost", math.inf))
     return narrow_grant({"tokens": tokens, "cost": cost}, granted)
 
 

@@ -4,13 +4,10 @@ from collections.abc import Awaitable, Callable, Mapping
 from typing import Literal
 
 from ..connection.connection import Connection
-from ..protocol.grants import ROUNDING, SIZE_KINDS, SMALLEST_CALL, Amounts
+from ..protocol.grants import ROUNDING, SIZE_KINDS, SMALLEST_CALL, UNKNOWN_CALL, Amounts
 from ..protocol.wire import Message
 from .account import Account
 from .thinking import KINDS
-
-# Until one call has shown its size, such a call needs the whole budget, and so runs alone.
-UNKNOWN_CALL = {"tokens": 1e15, "cost": 1e15, "promptTokens": 0}
 
 
 class Tab:
@@ -91,7 +88,9 @@ class Tab:
             self._news["isAccepted"] = True
             size = {kind: added[kind] / added["calls"] for kind in SIZE_KINDS}
             self._largest_call = _max_amounts(self._largest_call, size)
-        if self._lease and self._lease.get("isTight") and report["step"] in ("end", "failed"):
+
+        is_call_over = added["calls"] > 0 or report["step"] in ("end", "failed")
+        if self._lease and self._lease.get("isTight") and is_call_over:
             self.give_back()
 
     def give_back(self) -> None:

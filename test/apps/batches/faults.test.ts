@@ -48,3 +48,22 @@ test('a runner that loses its connection while no call runs does not end the bat
     expect(isLost).toBe(true);
     await runner.stop();
   }));
+
+test.each(['safe', 'stateful'] as const)(
+  'a worker of a %s skill that is lost during the first LLM call forfeits a hundredth of the budget',
+  (kind) =>
+    inBatchWorld(kind, async (world) => {
+      const worker = await world.startWorker();
+      world.behave = (id, self) => self.llm(`Double ${id}`);
+
+      const id = await world.start(10, { budget: { tokens: 5_000_000, cost: 100 } });
+      while (world.prompts.length === 0) await pass(50);
+      worker.agent.close();
+      await world.startWorker();
+
+      const { state, batch } = await world.follow(id);
+      expect(state).toBe('done');
+      expect(batch.forfeited?.tokens).toBeLessThanOrEqual(50_000);
+      expect(batch.forfeited?.cost).toBeCloseTo(1);
+    }),
+);
