@@ -93,7 +93,7 @@ function checkOrphan(history: History, action: Action): void {
   if (at < 0) return;
 
   const isBesideFailure = chain.some((action) => action.step.op === 'par' && action.error !== undefined);
-  const isUnwantedReply = chain.some(({ frame }) => ['bid', 'ballot', 'offer'].includes(frame.kind));
+  const isUnwantedReply = chain.some(isReply);
   const hasLostRequester =
     disruptions.length > 0 && chain.some((action) => action.wasStopped || action.frame.kind === 'keep');
   if (isBesideFailure || hasLostRequester || (isUnwantedReply && step.op !== 'llm')) return;
@@ -111,6 +111,28 @@ function listSpenders({ actions }: History, { id }: Action): Action[] {
     (action) => action.calls > 0 && chainOf(action.parent).some((outer) => outer.id === id),
   );
 }
+
+/**
+ * The interpreter's bids, ballots and offers catch a failure, and decline. Such a handler has returned, so the requests
+ * that its other branches make afterwards are the agent's own work, which no budget or bill above it counts.
+ */
+function isBackgroundWork(spender: Action, { id }: Action): boolean {
+  const chain = chainOf(spender);
+  const below = chain.slice(
+    0,
+    chain.findIndex((action) => action.id === id),
+  );
+
+  return below.some((action) => {
+    const body = chain.findLast(({ frame }) => frame === action.frame)!;
+    if (!isReply(body) || body.error === undefined || spender.idleAt! <= body.endedAt!) return false;
+
+    const callsAgain = action === spender && spender.calls > 1;
+    return callsAgain || action.startedAt >= body.endedAt!;
+  });
+}
+
+const isReply = ({ frame }: Action) => ['bid', 'ballot', 'offer'].includes(frame.kind);
 
 const sumOf = (actions: readonly Action[], kind: 'calls' | 'tokens') =>
   actions.reduce((sum, action) => sum + action[kind], 0);
@@ -137,7 +159,9 @@ function checkBudget(history: History, action: Action): void {
     chainOf(actor).some(({ id, frame }) => id === action.id && frame.id === action.frame.id);
 
   const calls = sumOf(
-    listSpenders(history, action).filter((spender) => isOwn(spender) && !mayOutlive(spender)),
+    listSpenders(history, action).filter(
+      (spender) => isOwn(spender) && !mayOutlive(spender) && !isBackgroundWork(spender, action),
+    ),
     'calls',
   );
   if (calls > budget) {
@@ -158,14 +182,9 @@ function checkBill(history: History, action: Action): void {
   const spenders = listSpenders(history, action).filter((spender) =>
     chainOf(spender).some(({ id, frame }) => id === action.id && frame.id === billed.frame.id),
   );
-  if (
-    spenders.some(
-      (spender) =>
-        chainOf(spender).some(({ frame }) => frame.hasUnseenBranch) && spender.idleAt! > action.endedAt!,
-    )
-  ) {
-    return;
-  }
+  const isUnseen = (spender: Action) =>
+    chainOf(spender).some(({ frame }) => frame.hasUnseenBranch) && spender.idleAt! > action.endedAt!;
+  if (spenders.some((spender) => isUnseen(spender) || isBackgroundWork(spender, action))) return;
 
   const calls = sumOf(spenders, 'calls');
   const tokens = sumOf(spenders, 'tokens');
