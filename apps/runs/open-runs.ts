@@ -31,7 +31,7 @@ import {
 } from '../batches/read-batch.ts';
 import type { EarlierBatch } from '../batches/reuse-results.ts';
 import { listShardInputs, type ReadShardFile } from '../batches/shards/list-shard-inputs.ts';
-import { cancelShards, countUnknown, deleteShards } from '../batches/shards/shard-tasks.ts';
+import { cancelShards, countUnknown, deleteShards, unlessEnded } from '../batches/shards/shard-tasks.ts';
 import { batchShape, idOfBatch, type StartBatchInit, startBatch } from '../batches/start-batch.ts';
 import { readWish, writeRetry } from '../batches/stored-batch.ts';
 import { openFlows } from '../workflows/open-flows.ts';
@@ -256,7 +256,8 @@ export function openRuns(agent: Agent, init: RunsInit = {}): Runs {
 
       if (run.kind === 'schedule') await queueOf(run).unschedule(run.id);
       else if (run.kind === 'call' || run.kind === 'job') await queueOf(run).cancel(run.id);
-      else if (run.kind === 'workflow' || run.endedAt === undefined) await flows.cancel(run.id);
+      else if (run.kind === 'workflow') await flows.cancel(run.id);
+      else if (run.endedAt === undefined) await unlessEnded(flows.cancel(run.id));
 
       if (run.kind === 'batch' && run.batch.shards !== undefined) await cancelShards(link, run.id);
       return run;

@@ -10,7 +10,8 @@ import { runOfShard } from './stored-shards.ts';
 
 export const cancelNote = { about: 'cancel', text: '' };
 
-async function unlessEnded(request: Promise<unknown>): Promise<void> {
+/** Ignores that the request's task has ended or gone meanwhile. */
+export async function unlessEnded(request: Promise<unknown>): Promise<void> {
   try {
     await request;
   } catch (error) {
