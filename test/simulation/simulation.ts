@@ -45,17 +45,29 @@ export function areSpared({ plan, faults }: Simulation, ...placements: (Placemen
   return isGentle(plan) || faults.every(isElsewhere);
 }
 
+/** The ids of the Raft groups of the running nodes. */
+export const listGroups = ({ virtual }: Simulation): ReadonlySet<string> =>
+  new Set(virtual.world.places.flatMap(({ peer }) => peer?.keeping.made?.machine.group?.id ?? []));
+
 /**
  * A node that is cut off before it has heard of the keepers starts a Raft group of its own, which lacks the others' work
  * until they merge. Only while there are several groups, a request for missing work is repeated.
+ * @param earlier the groups when the work was stored. All nodes of such a group may be down now.
  */
-export async function afterMerge({ virtual }: Simulation, request: () => Promise<unknown>): Promise<unknown> {
+export async function afterMerge(
+  simulation: Simulation,
+  earlier: ReadonlySet<string>,
+  request: () => Promise<unknown>,
+): Promise<unknown> {
   for (;;) {
     try {
       return await request();
     } catch (error) {
-      const groups = virtual.world.places.flatMap(({ peer }) => peer?.keeping.made?.machine.group?.id ?? []);
-      if (!isErrorNamed(error, 'no-such-task') || new Set(groups).size < 2) throw error;
+      const isNodeDown = simulation.virtual.world.places.some(({ peer }) => peer === undefined);
+      const groups = isNodeDown ? listGroups(simulation).union(earlier) : listGroups(simulation);
+      if (!isErrorNamed(error, 'no-such-task') || groups.size < 2) throw error;
+
+      simulation.note(`the keepers have the groups ${[...groups]}`);
       await sleep(1_000);
     }
   }

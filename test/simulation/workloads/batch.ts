@@ -4,7 +4,7 @@ import { sleep } from '../../../client/connection/index.ts';
 import { isErrorNamed } from '../../../protocol/errors.ts';
 import type { BatchPlan } from '../plans/plan.ts';
 import { isGentle } from '../plans/severity.ts';
-import { afterMerge, type Simulation, type Workload } from '../simulation.ts';
+import { afterMerge, listGroups, type Simulation, type Workload } from '../simulation.ts';
 import { BatchWorkers } from './batch-workers.ts';
 import { BatchChecks, type SettledBatch } from './check-batch.ts';
 
@@ -73,14 +73,15 @@ export async function startBatch(simulation: Simulation, plan: BatchPlan): Promi
       await sleep(plan.atMs);
       id = await store();
       simulation.runIds.push(id);
+      const groups = listGroups(simulation);
 
       for (const { afterMs, kind } of plan.operations) {
         await sleep(afterMs);
         checks.checkLimit(limit);
         simulation.note(`owner: ${kind}`);
-        await afterMerge(simulation, operations[kind]);
+        await afterMerge(simulation, groups, operations[kind]);
       }
-      await afterMerge(simulation, operations.follow);
+      await afterMerge(simulation, groups, operations.follow);
     },
 
     async check() {
