@@ -89,7 +89,11 @@ export class Interpreter {
           : 0.6,
       onBallot: ({ question }, self) => this.#vote(question, self),
       async onBroadcast({ text }, self) {
-        const { frame, step } = orders.get(text)!.action;
+        // The question of a workflow can reach these agents too.
+        const order = orders.get(text);
+        if (order === undefined) return undefined;
+
+        const { frame, step } = order.action;
         if (otherThan(frame.self, step.by!) !== self.name) return undefined;
         return handle(text, self, 'offer').then(
           (offer) => ({ offer, confidence: 0.5 }),
