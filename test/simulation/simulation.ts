@@ -59,15 +59,19 @@ export async function afterMerge(
   earlier: ReadonlySet<string>,
   request: () => Promise<unknown>,
 ): Promise<unknown> {
+  function isSplit(): boolean {
+    const isNodeDown = simulation.virtual.world.places.some(({ peer }) => peer === undefined);
+    const groups = isNodeDown ? listGroups(simulation).union(earlier) : listGroups(simulation);
+    return groups.size > 1;
+  }
+
   for (;;) {
+    // The groups may merge while the answer is on its way.
+    const wasSplit = isSplit();
     try {
       return await request();
     } catch (error) {
-      const isNodeDown = simulation.virtual.world.places.some(({ peer }) => peer === undefined);
-      const groups = isNodeDown ? listGroups(simulation).union(earlier) : listGroups(simulation);
-      if (!isErrorNamed(error, 'no-such-task') || groups.size < 2) throw error;
-
-      simulation.note(`the keepers have the groups ${[...groups]}`);
+      if (!isErrorNamed(error, 'no-such-task') || !(wasSplit || isSplit())) throw error;
       await sleep(1_000);
     }
   }
