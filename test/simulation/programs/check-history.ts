@@ -66,7 +66,10 @@ const sumLengths = (faults: readonly Fault[]) =>
 /** A default deadline waits for a question, and for a suspended run. */
 const waitsLong = ({ op, of = [] }: Step): boolean => op === 'ask' || op === 'wait' || of.some(waitsLong);
 
-/** After a wait, a handler continues when another one of its agent has left a place. A stream leaves it at its end. */
+/**
+ * After a wait, a handler continues when another one of its agent has left a place. A stream leaves it at its end, and a
+ * broadcast lends it only to its own listeners.
+ */
 function hasAwaitedPlace({ actions }: History, { frame, endedAt }: Action): boolean {
   const isThen = (atMs = Infinity) => Math.abs(atMs - endedAt!) < 100;
   const rivals = actions.filter(
@@ -74,7 +77,7 @@ function hasAwaitedPlace({ actions }: History, { frame, endedAt }: Action): bool
   );
   return rivals.some(
     (rival) =>
-      (rival.idleAt !== undefined && isThen(rival.endedAt)) ||
+      ((rival.idleAt !== undefined || rival.step.op === 'cast') && isThen(rival.endedAt)) ||
       (rival.frame.kind === 'flow' && isThen(rival.frame.cause?.endedAt)),
   );
 }
