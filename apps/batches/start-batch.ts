@@ -53,6 +53,8 @@ export interface StartBatchInit {
 
 /** As long as a call waits for its skill. A node that has just restarted must first learn of the workers. */
 const findMs = 5_000;
+/** The wait for a worker that has just left. No work fails for a stall of this length. */
+const restartMs = 15_000;
 /** The bad inputs that one error names. */
 const problemsMax = 5;
 
@@ -100,7 +102,7 @@ export async function startBatch(
   if (init.cron !== undefined && init.reuse !== undefined) refuse('A schedule cannot reuse results.');
 
   const caller = openUntypedCaller(agent, { hint: () => undefined });
-  const contract = typeof skill === 'string' ? await caller.find(skill, findMs) : skill;
+  const contract = typeof skill === 'string' ? await caller.find(skill, findMs, restartMs) : skill;
   if (init.cron !== undefined && hasEffects(contract) && init.force !== true) {
     refuse(
       `A schedule keeps its inputs, so ${contract.name} would repeat its effects on them each time.`,
