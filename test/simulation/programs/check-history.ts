@@ -10,6 +10,8 @@ import { type Action, chainOf, drawnAgentOf, type History, pathOf } from './hist
 const slackMs = 3_000;
 /** The worker of a call with a key learns of a cancellation when it renews its lease. */
 const renewalMs = 2_000;
+/** A stream whose reader stands still keeps its place for this long. */
+const pausedStreamMs = 5_000;
 
 export function checkHistory(history: History): void {
   checkRepeats(history);
@@ -78,7 +80,8 @@ function hasAwaitedPlace({ actions }: History, { frame, endedAt }: Action): bool
   return rivals.some(
     (rival) =>
       ((rival.idleAt !== undefined || rival.step.op === 'cast') && isThen(rival.endedAt)) ||
-      (rival.frame.kind === 'flow' && isThen(rival.frame.cause?.endedAt)),
+      (rival.frame.kind === 'flow' &&
+        [rival.frame.cause?.endedAt, rival.endedAt! + pausedStreamMs].some(isThen)),
   );
 }
 
