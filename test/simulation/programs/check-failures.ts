@@ -10,7 +10,7 @@ const slackMs = 2_000;
 export function checkFailures(history: History): void {
   for (const culprit of history.culprits) {
     if (isExcused(history, culprit) || hasWaitedTooLong(history, culprit)) continue;
-    if (hasBlockedOwnSlot(history, culprit)) continue;
+    if (hasBlockedOwnSlot(history, culprit) || hasBlockedListener(history, culprit)) continue;
     history.breach(`fails: ${culprit.step.op}`, `${pathOf(culprit)}: ${culprit.error}`);
   }
 }
@@ -98,4 +98,14 @@ function hasBlockedOwnSlot(history: History, culprit: Action): boolean {
     const outers = chainOf(inner.parent).filter((outer) => streams.includes(outer));
     return outers.some((outer) => outer === culprit && findWorker(outer)?.self.name === worker.self.name);
   });
+}
+
+/** With one slot, the listeners of a handler's broadcast can call only its agent's other skills. */
+function hasBlockedListener(history: History, culprit: Action): boolean {
+  const { step, frame } = culprit;
+  const agent = drawnAgentOf(history, frame);
+  if (step.op !== 'cast' || agent?.concurrency !== 1 || agent.hasDefaultLimit) return false;
+
+  const callsSameSkill = ({ skill, to }: Step) => skill === frame.kind && `w${to}` === frame.self.name;
+  return history.actions.some((call) => callsSameSkill(call.step) && chainOf(call.parent).includes(culprit));
 }
