@@ -160,6 +160,8 @@ const variations: readonly (readonly [name: RegExp, growth: number])[] = [
   [/^node\/model-sharing\/ledger.ts totals$|^rows of access-log-1$/, 20],
   // The library refuses a cache without a limit.
   [/^lru-cache\//, Infinity],
+  // The headers of one connection's request and response. With N = 1, a leak adds three of those.
+  [/^node:internal\/deps\/undici\//, 32],
   // Schemas are built when they are first used.
   [/^zod\//, 200],
   // What is under way. With N = 1, a leak adds three.
