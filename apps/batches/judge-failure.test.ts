@@ -70,6 +70,7 @@ test.each<[string, unknown, Partial<FailureFacts>, string]>([
     { earlier: { faultAt: 1 } },
     'waiting halt:service overload',
   ],
+  ['an error of the runner after effects', new Error('An invalid report'), effects, 'unknown doubt'],
   ['a timeout', unknown(), {}, 'unknown doubt'],
   ['a timeout in a crowd', unknown(), { isCrowded: true }, 'waiting overload'],
   ['a timeout without any worker', unknown(), { isServed: false }, 'waiting halt:worker'],

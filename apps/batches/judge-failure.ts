@@ -67,8 +67,10 @@ export function judgeFailure(thrown: unknown, facts: FailureFacts): FailureVerdi
     if (isCrowded) return { change: waiting, hasStarted: true, isOverload: true };
   }
 
+  // The runner's own error may have come after the worker's success, and a retry repeats a failed input.
+  const mayHaveActed = outcome === undefined && !mayRepeat && !isRefusedAgain(thrown);
   const ended =
-    outcome === 'unknown'
+    outcome === 'unknown' || mayHaveActed
       ? ({ state: 'unknown', isSafe: mayRepeat } as const)
       : ({ state: 'failed' } as const);
   const cause = causeOf(thrown);

@@ -54,7 +54,9 @@ export const isUnknownCall = ({ tokens = 0 }: Grant) => tokens >= unknownCall.to
 
 /** What a budget counts for a call that has run for `ms`, and states no size. */
 export function estimateUnseen(demand: CallDemand, granted: Grant, ms: number): Grant {
-  const tokens = demand.promptTokens + Math.ceil((ms / 1_000) * unseenTokensPerSecond);
+  // The clock may have been set back during the call.
+  const seconds = Math.max(0, ms) / 1_000;
+  const tokens = demand.promptTokens + Math.ceil(seconds * unseenTokensPerSecond);
   const cost = demand.cost * Math.min(1, tokens / Math.max(1, demand.tokens));
   const costMax = isUnknownCall(demand) ? unknownCallShare * (granted.cost ?? Infinity) : Infinity;
   return narrowGrant({ tokens, cost: Math.min(cost, costMax) }, granted);

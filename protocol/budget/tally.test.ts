@@ -22,6 +22,11 @@ test('a call without a size counts as its prompt and 100 tokens a second, within
   expect(estimateUnseen(demand, { tokens: 300 }, 60_000)).toEqual({ tokens: 300, cost: 2 });
 });
 
+test('a clock that is set back makes no estimate negative', () => {
+  const demand = { tokens: 1_000, cost: 2, promptTokens: 100 };
+  expect(estimateUnseen(demand, {}, -3_000)).toEqual({ tokens: 100, cost: 0.2 });
+});
+
 test('a call that holds a whole budget counts with a hundredth of its cost', () => {
   expect(estimateUnseen(unknownCall, { tokens: 1e6, cost: 50 }, 2_000)).toEqual({ tokens: 200, cost: 0.5 });
 });
