@@ -49,7 +49,7 @@ const keptChars = { max: 256 * 2 ** 20, batchMax: 64 * 2 ** 20, each: 1_024 };
 /** An older outcome gives way when that memory is full, because its batch may be gone. */
 const keptMs = 86_400_000;
 const reportMs = 60_000;
-/** Of one reply. The runner stores each, and syncs once a second, which suffices for the largest batch. */
+/** The most usage reports in one reply to a runner. It asks each second, so 50,000 calls can all report each minute. */
 const reportsMax = 1_000;
 /** A runner holds a request for five seconds if the budget is scarce. */
 const leaseTimeoutMs = 20_000;

@@ -93,7 +93,7 @@ test.each([
   });
 });
 
-/** Ten calls run at this server, and none of them ever gets a reply. Its gauges are read each second. */
+/** Starts a fake vLLM that has ten running calls, and never replies. The node reads its gauges each second. */
 function startEngine() {
   vi.useFakeTimers();
   onTestFinished(() => void vi.useRealTimers());

@@ -35,7 +35,7 @@ export class EngineProgress {
   #isReadable = false;
   #movedAtMs = 0;
 
-  /** Whether the gauges can replace the stream of a call that starts now. */
+  /** Whether the gauges show the server's progress well enough that a new call needs no streamed reply. */
   get isKnown(): boolean {
     return this.#isReadable && this.#tokensPerMs * 1_000 >= tokensPerSecondMin;
   }

@@ -1,6 +1,7 @@
 /**
- * A runner with thousands of open inputs can stall for seconds. The next runner would have to adopt them all, and stall for
- * longer. So a batch's lease grows with its open inputs, whose calls go on without a runner anyway.
+ * The length of a runner's lease on its batch. A runner with thousands of open inputs can stall for seconds. If it lost its
+ * lease for that, the next runner would stall even longer while it adopts them. So the lease grows with the open inputs.
+ * Their calls continue at the workers meanwhile.
  */
 import { fieldsOf } from '../fields-of.ts';
 import { batchStage, isBatch } from './requests.ts';

@@ -21,7 +21,7 @@ export interface LlmCallsBenchInit {
 }
 
 const concurrency = 64;
-/** The first rounds only warm up. A round of 64 streams has 32,000 tokens. */
+/** A round has `count` calls, and the warming rounds are not measured. Streams cost far more, so they get fewer calls. */
 const plans = {
   withJit: {
     whole: { count: 640, warmingCount: 3, roundCount: 3 },

@@ -2,8 +2,9 @@
 import { model, tokenCount } from './mock-server.ts';
 
 /**
- * `llm` is `self.llm`. So is `collected`, but at a server without gauges, whose reply the node reads as a stream. The
- * others are requests of a client of OpenAI's API.
+ * - `llm`: `self.llm`, at a server with vLLM's gauges.
+ * - `collected`: `self.llm`, at a server without gauges, whose reply the node reads as a stream.
+ * - `whole` and `streamed`: requests to OpenAI's API.
  */
 export type CallKind = 'llm' | 'collected' | 'whole' | 'streamed';
 

@@ -29,7 +29,7 @@ function report(name: string, values: readonly number[]): number {
 
 beforeEach(() => void vi.spyOn(console, 'warn').mockReturnValue());
 
-/** The thresholds are near the true means, so a case fails only if chance does not explain a lower one. */
+/** Each threshold is close to the case's true mean. So a case fails only if its mean is 2.5 standard errors below it. */
 test.each(Object.entries(ratedCases))('%s', async (name, { nodes = 1, percentMin, play }) => {
   const percents = await playSeeds(nodes, play, seedCounts.rated);
   const standardError = deviationOf(percents) / Math.sqrt(percents.length);

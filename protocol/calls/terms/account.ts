@@ -33,7 +33,7 @@ export const toAccountAddress = (requester: Did, id: string): AccountAddress => 
   isLimited: id.endsWith(limitedIdEnd),
 });
 
-/** The address at which a bid, an offer or a ballot reports to its request's account. */
+/** Marks an account's address for a bid, an offer or a ballot. Their LLM calls start only while the account is open. */
 export const toReplyAccount = (account: AccountAddress | undefined): AccountAddress | undefined =>
   account && { ...account, isOfReply: true };
 

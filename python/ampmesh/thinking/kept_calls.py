@@ -24,7 +24,7 @@ OUTCOME_CHARS = 1024
 # An older outcome gives way when that memory is full, because its batch may be gone.
 KEPT_SECONDS = 86_400
 REPORT_SECONDS = 60
-# Of one reply. The runner stores each, and syncs once a second, which suffices for the largest batch.
+# The most usage reports in one reply to a runner. It asks each second, so 50,000 calls can all report each minute.
 REPORTS_MAX = 1000
 # A runner holds a request for five seconds if the budget is scarce.
 LEASE_SECONDS = 20

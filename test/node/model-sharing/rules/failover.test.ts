@@ -94,10 +94,10 @@ describe('a failed call', () => {
   ])('with the statuses %i and %i returns %i', async (first, second, status) => {
     const pool = new FakePool('a', 'b');
     const call = await pool.send();
-    await pool.at('a').answer(first);
-    await pool.at('b').answer(second, {}, { error: 'second' });
+    await pool.at('a').answer(first, {}, { error: first });
+    await pool.at('b').answer(second, {}, { error: second });
     expect(call.value?.status).toBe(status);
-    expect(call.value?.text.includes('second')).toBe(status === second);
+    expect(JSON.parse(call.value!.text)).toEqual({ error: status });
   });
 
   test('without any server returns a 503', async () => {
